@@ -9,7 +9,7 @@ import { printable } from '../common/terminal/printable.ts';
 import { Archive } from './binlogs/archive.ts';
 import { Follower } from './binlogs/follow.ts';
 import { type BackupEventCode, type Part, PART_EVENTS } from './events.ts';
-import { makeCopy } from './full/copy.ts';
+import { type CopyOptions, makeCopy } from './full/copy.ts';
 import type { Access } from './members/members.ts';
 import {
   type Copy,
@@ -22,7 +22,7 @@ import {
 } from './repository/catalog.ts';
 import type { Repository } from './repository/repository.ts';
 import { DamagedError } from './repository/restic-errors.ts';
-import { Uploader } from './repository/uploader.ts';
+import { Uploader, type UploaderOptions } from './repository/uploader.ts';
 import { isWorthCopying, workLimits } from './space/limits.ts';
 import { SpaceMonitor } from './space/monitor.ts';
 import { isOutOfSpace, Reclaimer } from './space/reclaimer.ts';
@@ -46,7 +46,8 @@ const OPEN_GAP =
   'New transactions cannot be restored until the next full backup is verified. It starts ' +
   'automatically while all members are healthy.';
 
-export interface ArchiverOptions {
+export interface ArchiverOptions
+  extends Pick<CopyOptions, 'cloneMiBPerSecond'>, Pick<UploaderOptions, 'settingsFile'> {
   readonly members: readonly MemberAddress[];
   readonly access: Access;
   readonly programs: { readonly mysqld: Program; readonly mysqlbinlog: Program | undefined };
@@ -115,7 +116,7 @@ export class Archiver {
     this.#cleared = left.catch(() => undefined);
     this.#running = Promise.all([
       this.#repeat(POLL_MS, () => this.#look()),
-      this.#repeat(this.#options.uploadMs, () => this.#upload()),
+      this.#repeat(this.#options.uploadMs, () => this.upload()),
       this.#repeat(POLL_MS, () => this.#maintain()),
     ]);
     // A shutdown does not wait for this loop, which a network file system can block.
@@ -180,8 +181,9 @@ export class Archiver {
     }
   }
 
-  async #upload(): Promise<void> {
-    if (!this.#follower.isInDoubt) await this.#uploader.uploadNew(this.#over.signal);
+  /** @param isForced whether to upload even without new transactions, which advances the time */
+  async upload(isForced = false): Promise<void> {
+    if (!this.#follower.isInDoubt) await this.#uploader.uploadNew(this.#over.signal, isForced);
   }
 
   #say(code: BackupEventCode, text: string): void {
@@ -308,7 +310,7 @@ export class Archiver {
   }
 
   async #makeCopy(): Promise<Copy> {
-    const { programs, access, repository } = this.#options;
+    const { programs, repository } = this.#options;
     const archive = this.#archive;
     const { signal } = this.#over;
     // Check that the repository is reachable before putting the load of a clone on a member.
@@ -316,9 +318,8 @@ export class Archiver {
     await this.#cleared;
     const { cluster } = archive.catalog;
     const copy = await makeCopy({
+      ...this.#options,
       mysqld: programs.mysqld,
-      access,
-      repository,
       archive,
       follower: this.#follower,
       directory: this.#copyDirectory,

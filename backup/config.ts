@@ -36,6 +36,17 @@ const SETTINGS = {
     fallback: 5,
     meaning: 'interval between binary log uploads, in seconds',
   },
+  cloneMiBPerSecond: {
+    variable: 'BACKUP_CLONE_MIB_PER_SECOND',
+    parse: integer({ min: 0, max: 1_048_576 }),
+    fallback: 100,
+    meaning: 'rate at which a full backup copies a replica; 0 for no limit',
+  },
+  settingsFile: textSetting(
+    'BACKUP_SETTINGS_FILE',
+    "JSON file with the installation's settings, to store with the backups",
+    '',
+  ),
 } as const;
 
 /** Settings of the backup process. */

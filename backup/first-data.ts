@@ -27,7 +27,10 @@ import { hasLowerCaseNames } from '../servers/mysql/name-case.ts';
 import { backupPrograms } from '../servers/programs/installed.ts';
 import { type Target, stateBefore } from './repository/catalog.ts';
 import { Repository } from './repository/repository.ts';
+import { HELD_EVENTS_NOTE } from './restore/held-events.ts';
+import { readChanged } from './restore/installation-settings.ts';
 import { announcement, carryOut, findRestore, hasBackupBefore } from './restore/restore.ts';
+import { settingsReport } from './restore/settings-report.ts';
 
 const SETTINGS = {
   name: textSetting('NAME', 'name of this MySQL member'),
@@ -49,6 +52,12 @@ const SETTINGS = {
     fallback: undefined,
     meaning: 'ID of the cluster to restore, if the repository contains several',
   },
+  events: textSetting('RESTORE_EVENTS', 'hold or run; empty to decide by the recovery target', ''),
+  settingsFile: textSetting(
+    'BACKUP_SETTINGS_FILE',
+    "JSON file with this installation's settings",
+    '',
+  ),
   optional: textSetting(
     'RESTORE_OPTIONAL',
     'yes for a further shard, which may have been added after the recovery target',
@@ -138,9 +147,18 @@ async function restore(config: Config): Promise<void> {
   };
   const { signal } = new AbortController();
   const passwords = readPasswords(config.passwords);
-  print(
-    await carryOut(planned, { member: { name, directory }, passwords, mysqld, report, signal }),
-  );
+  const notes: string[] = [];
+  const onRestored = (at: number, holdsEvents: boolean): void => {
+    const present = readChanged(config.settingsFile);
+    if (present !== undefined)
+      notes.push(...settingsReport(planned.archived.catalog, at, present, 'kubernetes'));
+    if (holdsEvents)
+      notes.push(HELD_EVENTS_NOTE.replace('holdfast', 'holdfast --target kubernetes'));
+  };
+  const events = (['hold', 'run'] as const).find((mode) => mode === config.events);
+  const member = { name, directory };
+  print(await carryOut(planned, { member, passwords, mysqld, events, onRestored, report, signal }));
+  for (const line of notes) print(line);
   if (hasLowerCaseNames(directory.data)) print(LOWER_CASE_NOTE);
   renameSync(directory.data, memberDirectory(volume).data);
   rmSync(directory.root, { recursive: true, force: true });

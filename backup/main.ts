@@ -44,6 +44,8 @@ async function main(config: BackupConfig): Promise<void> {
     programs,
     repository,
     access: { service, replication, encryption: encryptionBy(ca), caFile },
+    settingsFile: config.settingsFile,
+    cloneMiBPerSecond: config.cloneMiBPerSecond,
     uploadMs: config.uploadSeconds * 1000,
     log: (code, text) => log.info({ code }, text),
   });
@@ -53,7 +55,10 @@ async function main(config: BackupConfig): Promise<void> {
     '/status': { type: 'application/json', body: () => JSON.stringify(archiver.status) },
     '/metrics': { type: metrics.contentType, body: () => metrics.metrics() },
   };
-  const orders = { [BACKUP_API.copy]: async () => ({ text: await archiver.copy() }) };
+  const orders = {
+    [BACKUP_API.copy]: async () => ({ text: await archiver.copy() }),
+    [BACKUP_API.upload]: () => archiver.upload(true).then(() => ({ text: 'uploaded' })),
+  };
   const server = statusServer({ pages, orders, token: operatorToken(replication) });
   server.listen(config.port, config.host);
   await once(server, 'listening');

@@ -15,6 +15,7 @@ import { checkOptions } from './options/applicability.ts';
 import { dataPath, does, MAX_SEED, since, time, whole } from './options/arguments.ts';
 import { invocationOf } from './options/invocation.ts';
 import { selectShard } from './options/shard.ts';
+import { addRestoreCommands } from './restore/commands.ts';
 import { addConfigCommands, withSettings } from './settings/commands.ts';
 import { addTestingCommands } from './testing-commands.ts';
 
@@ -130,6 +131,7 @@ function addOperator(program: Command): void {
   program
     .command('resume')
     .description('Resume automatic failover and repair')
+    .option('--events', 'instead, release the scheduled events that a restore has held')
     .action(does(async () => (await import('./operations/operate.ts')).resume));
   program
     .command('failover')
@@ -227,31 +229,7 @@ function addBackups(program: Command): void {
     .command('repair')
     .description('Rebuild the index of the backup repository')
     .action(does(async () => (await import('./operations/backup.ts')).repair));
-  program
-    .command('restore')
-    .description('Point-in-time recovery into a new data directory (--data)')
-    .option(
-      '--at <time>',
-      'restore the transactions committed up to this time (default: all)',
-      time,
-    )
-    .option(
-      '--before <transaction>',
-      'stop just before this GTID; find it with holdfast backup changes',
-    )
-    .option(
-      '--cluster <id>',
-      'cluster to restore if the repository has several: one ID for each shard, comma-separated',
-    )
-    .addOption(
-      new Option(
-        '--of <dir>',
-        'original data directory, from which to read the repository location and password',
-      )
-        .argParser(dataPath)
-        .default(DATA, '.data'),
-    )
-    .action(does(async () => (await import('../platform/local/backup/restore.ts')).restore));
+  addRestoreCommands(program, DATA);
 }
 
 function addCompletion(program: Command): void {
@@ -321,8 +299,8 @@ async function prepare(program: Command, command: Command): Promise<void> {
   const { data, namespace } = await selectShard(name, where);
   if (where.shard !== undefined)
     program.setOptionValue('data', data).setOptionValue('namespace', namespace);
-  // Exit when standard output is closed, except for start and import, which must keep running.
-  if (name !== 'start' && name !== 'import') endWithReader();
+  // Exit when standard output is closed, except for the commands that must keep running.
+  if (!/^(?:start|import|restore .*)$/.test(name)) endWithReader();
 }
 
 /**

@@ -17,6 +17,9 @@ export const FOLLOW_DATABASE = 'holdfast_follow';
 /** The table with the epoch row, which identifies the current primary. */
 export const EPOCH_TABLE = `${OPERATOR_DATABASE}.epoch`;
 
+/** A restore creates this empty table to keep scheduled events from running until it is dropped. */
+export const EVENT_HOLD_TABLE = `${OPERATOR_DATABASE}.scheduled_events_held`;
+
 /** The location of the epoch table in release 0.1.0. See operator/mysql/epoch-row.ts. */
 export const OLD_EPOCH_TABLE = `${DATABASE}.epoch`;
 

@@ -177,9 +177,13 @@ const backup = section({
     platform: 'local',
     secret: true,
   }),
-  uploadSeconds: integer(5, [1, 3600], {
-    description: 'Interval between uploads of the binary log, seconds.',
+  uploadSeconds: integer(15, [1, 3600], {
+    description:
+      'Interval between uploads of the binary log, seconds. For a directory, the default is 5.',
     variable: 'BACKUP_UPLOAD_SECONDS',
+  }),
+  cloneMiBPerSecond: integer(100, [0, MAX_MIB], {
+    description: 'Rate at which a full backup copies a replica, MiB/s; 0 for no limit.',
   }),
   storage: expandableStorage(
     '8Gi',
@@ -322,6 +326,10 @@ export const SCHEMA = section({
       cluster: text('', {
         description:
           'ID of the cluster, if the repository holds several. With shards, one for each, separated by commas.',
+      }),
+      events: choice('auto', ['auto', 'hold', 'run'], {
+        description:
+          'Whether scheduled events wait for `holdfast resume --events`. `auto`: they do if `restore.until` is set.',
       }),
       serviceAccount: objectName(
         'ServiceAccount',

@@ -172,6 +172,15 @@ function deriveBufferPool(given: Map<string, Effective>): void {
     given.set(path, { value: bufferPoolFor(memory), source });
 }
 
+/** Unlike an object store, a directory does not charge for requests. */
+function deriveUploadInterval(given: Map<string, Effective>): void {
+  const path = 'backup.uploadSeconds';
+  const source = 'backup.repository';
+  const location = given.get(source)?.value;
+  if (typeof location === 'string' && /^(?![a-z0-9]+:)./.test(location) && !given.has(path))
+    given.set(path, { value: 5, source });
+}
+
 /**
  * Merges layers over the defaults, and validates the result.
  * @param layers later ones override earlier ones
@@ -183,6 +192,7 @@ export function resolveSettings(layers: readonly Layer[], platform: Platform): R
   const { given, problems, warnings } = merger;
   if (problems.size > 0) throw new ConfigError([...problems.values()]);
   if (platform === 'kubernetes') deriveBufferPool(given);
+  else deriveUploadInterval(given);
   const tree: Tree = {};
   const effective = new Map<string, Effective>();
   for (const field of FIELDS) {

@@ -1,3 +1,4 @@
+import { ARRIVING_TABLE } from '../common/mysql/stored-names.ts';
 import { DATABASE, TABLES } from '../common/names.ts';
 import { literal, literals, qualified } from '../common/sql/quote.ts';
 import type { Root } from './cluster.ts';
@@ -52,7 +53,13 @@ export class Existing {
   }
 
   static async read(root: Root, plan: Plan): Promise<Existing> {
-    return new Existing(await root<Entry>(...catalog(targetsOf(plan))));
+    const entries = await root<Entry>(...catalog(targetsOf(plan)));
+    // Leave out what a killed import has left, which this one removes.
+    return new Existing(
+      entries.filter(
+        ([type, , name, table]) => !ARRIVING_TABLE.test(type === 'TRIGGER' ? table : name),
+      ),
+    );
   }
 
   find(type: string, database: string, name = ''): Entry | undefined {
@@ -239,6 +246,7 @@ export async function checkChildren(root: Root, plan: Plan): Promise<void> {
   const isImported = (database: string, table: string): boolean =>
     plan.databases.values().some(({ target, tables }) => target === database && tables.has(table));
   for (const [database, child, parentDatabase, parent] of keys) {
+    if (ARRIVING_TABLE.test(child)) continue;
     if (!isImported(parentDatabase, parent) || isImported(database, child)) continue;
     throw new Refusal(
       `The table ${parentDatabase}.${parent} cannot be replaced: ` +

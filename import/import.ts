@@ -7,9 +7,10 @@
 
 import { Problem } from '../common/errors/problem.ts';
 import type { Progress } from '../common/terminal/progress.ts';
-import { type Cluster, type ImportMember, type Root, rootOn } from './cluster.ts';
+import { type Cluster, type ImportMember, rootOn } from './cluster.ts';
+import { anotherImport, cleanUp, connect, type Connected } from './connect.ts';
 import type { DumpFile } from './dump/file.ts';
-import { PrimaryLost, Refusal } from './errors.ts';
+import type { PrimaryLost } from './errors.ts';
 import { checkChildren, checkCollisions, Existing } from './existing.ts';
 import { inherit } from './inherit.ts';
 import { Loader } from './load.ts';
@@ -17,13 +18,11 @@ import type { Plan } from './plan.ts';
 import { onPrimary } from './primary.ts';
 import { Publisher } from './publish.ts';
 import { rehearse } from './rehearse.ts';
-import { DumpSession } from './session.ts';
 import { checkParents, checkWidths, viewWidths } from './verify.ts';
 import { Workspace } from './workspace.ts';
 
 /** The maximum number of load attempts. The load restarts each time the primary is lost. */
 const MAX_LOADS = 3;
-const CLEANUP_MS = 60_000;
 
 export interface ImportOptions {
   readonly file: DumpFile;
@@ -31,22 +30,13 @@ export interface ImportOptions {
   readonly cluster: Cluster;
   /** Whether to overwrite existing stored objects and nonempty tables. */
   readonly replace: boolean;
+  /** Whether a repetition skips what exists, and so needs no `--replace`. */
+  readonly isRestore?: boolean;
   readonly progress: Progress;
   /**
    * Cancels the import, unless it has begun to move the loaded tables into their target databases.
    */
   readonly signal: AbortSignal;
-}
-
-/** Connections to the primary, with the import lock held. */
-interface Connected {
-  readonly root: Root;
-  /**
-   * The session that runs the dump's statements. It holds the named lock that excludes other
-   * imports.
-   */
-  readonly session: DumpSession;
-  readonly openDefiner: () => Promise<DumpSession>;
 }
 
 /**
@@ -88,7 +78,7 @@ export class Import {
       if (!(cause instanceof Problem)) throw cause;
       throw new Problem(`${cause.message}\n${this.#outcome()}`, { code: cause.code, cause });
     } finally {
-      if (this.#hasAccounts) await this.#cleanUp();
+      if (this.#hasAccounts) await cleanUp(cluster, progress, this.#workspace);
     }
   }
 
@@ -100,7 +90,10 @@ export class Import {
       ? []
       : await checkCollisions(root, plan, { existing, replace });
     for (const name of replaced) plan.notes.add('Replaced', name);
-    const connected = await this.#connect(member, signal);
+    this.#hasAccounts = true;
+    const connected = await connect(member, this.#workspace, signal);
+    this.#hasAccounts = connected !== undefined;
+    if (connected === undefined) throw anotherImport();
     using _lock = connected.session;
     working();
     this.#publisher ??= await this.#stage(connected, existing);
@@ -109,27 +102,6 @@ export class Import {
     using definer = await connected.openDefiner();
     await this.#publisher.publish(definer);
     await this.#workspace.grantToAdministrator(root);
-  }
-
-  async #connect(member: ImportMember, signal: AbortSignal): Promise<Connected> {
-    const root = rootOn(member, signal);
-    this.#hasAccounts = true;
-    await this.#workspace.createLoader(root);
-    const endpoint = await member.endpoint().catch((cause: unknown) => {
-      const { message } = cause as Error;
-      throw new (/forbidden/i.test(message) ? Refusal : PrimaryLost)(message, { cause });
-    });
-    const session = await DumpSession.open(endpoint, this.#workspace.loader, signal);
-    const [[isLocked] = []] = await session.query("SELECT GET_LOCK('holdfast.import', 5)");
-    if (isLocked !== '1') {
-      session[Symbol.dispose]();
-      await this.#workspace.dropLoader(root);
-      this.#hasAccounts = false;
-      throw new Refusal('Another import is running. Wait until it has finished.');
-    }
-    const openDefiner = (): Promise<DumpSession> =>
-      DumpSession.open(endpoint, this.#workspace.definer, signal);
-    return { root, session, openDefiner };
   }
 
   async #stage({ root, session, openDefiner }: Connected, existing: Existing): Promise<Publisher> {
@@ -170,31 +142,7 @@ export class Import {
   #outcome(): string {
     return this.#publisher?.hasBegun === true
       ? 'The import is incomplete: its tables may be in place, but triggers, views, routines ' +
-          'or events may be missing. Run it again with --replace.'
+          `or events may be missing. Run it again${this.#options.isRestore ? '' : ' with --replace'}.`
       : 'Nothing was imported, and no existing data was changed. A retry is safe.';
-  }
-
-  /**
-   * Removes the staging databases and temporary accounts. If that fails, the next import does it.
-   */
-  async #cleanUp(): Promise<void> {
-    const { cluster, progress } = this.#options;
-    const timeout = new AbortController();
-    const since = performance.now();
-    const onLoss = (error: PrimaryLost): void => {
-      if (performance.now() - since > CLEANUP_MS) timeout.abort(error);
-    };
-    await onPrimary({ cluster, signal: timeout.signal, onLoss }, async (member, signal) => {
-      const { root, session } = await this.#connect(member, signal);
-      using _lock = session;
-      await this.#workspace.clean(root);
-      await this.#workspace.dropLoader(root);
-    }).catch((error: unknown) => {
-      progress.done(
-        'Cleanup failed',
-        `${(error as Error).message} The next import removes the ` +
-          `databases and the account named ${this.#workspace.loader.user}*.`,
-      );
-    });
   }
 }

@@ -91,6 +91,8 @@ export class Plan {
   readonly queried = new Set<string>();
   /** Whether any statement in the file may read from tables. */
   hasQueries = false;
+  /** Whether stored objects keep their DEFINER, which is safe only for the cluster's own backups. */
+  keepsDefiners = false;
   readonly notes = new Notes();
   /** The database to use if the dump does not name one. */
   readonly fallback: string;
@@ -149,6 +151,7 @@ export interface CheckOptions {
   /** A new name for the imported database. The dump must contain only one database. */
   readonly database: string | undefined;
   readonly lowerCaseNames?: boolean;
+  readonly keepsDefiners?: boolean;
   readonly onProgress: () => void;
 }
 
@@ -159,6 +162,7 @@ export interface CheckOptions {
 export async function check(file: DumpFile, options: CheckOptions): Promise<Plan> {
   if (options.database !== undefined) checkName(options.database);
   const plan = new Plan(options.database ?? DATABASE, options.lowerCaseNames);
+  plan.keepsDefiners = options.keepsDefiners === true;
   const reader = new StepReader(file, plan.fallback, plan.lowerCaseNames);
   for await (const step of reader.steps()) {
     record(plan, step);
@@ -284,8 +288,10 @@ function recordObject(plan: Plan, step: ObjectStep): void {
     cursor.refuse(
       `creates a view outside the current database. Write its tables as ${cursor.database}.TABLE`,
     );
-  objects.set(`${type} ${name}`, object);
-  if (step.definer !== undefined) plan.notes.add('Replaced the DEFINER', step.definer);
+  const definerClause = plan.keepsDefiners ? step.definerClause : undefined;
+  objects.set(`${type} ${name}`, { ...object, definerClause });
+  if (step.definer !== undefined && !plan.keepsDefiners)
+    plan.notes.add('Replaced the DEFINER', step.definer);
 }
 
 function recordTable(plan: Plan, step: TableStep): void {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NotRunningError, Problem } from '../common/errors/problem.ts';
-import type { Cluster, ImportMember } from './cluster.ts';
+import { type Cluster, type ImportMember, type Root, rootOn } from './cluster.ts';
 import { PrimaryLost } from './errors.ts';
 
 /** How long an import waits for a primary that accepts writes. */
@@ -60,6 +60,19 @@ export async function onPrimary({ cluster, signal, onLoss }: Following, task: Ta
       await sleep(RETRY_MS);
     }
   }
+}
+
+/** Waits for a primary, and runs statements there. `task` runs again after a failover. */
+export async function asRootOnPrimary<T>(
+  cluster: Cluster,
+  task: (root: Root) => Promise<T>,
+): Promise<T> {
+  let result: T | undefined;
+  const following = { cluster, signal: new AbortController().signal, onLoss: () => undefined };
+  await onPrimary(following, async (member, signal) => {
+    result = await task(rootOn(member, signal));
+  });
+  return result as T;
 }
 
 /**

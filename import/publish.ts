@@ -1,5 +1,6 @@
+import { edited } from '../common/sql/dump-tokens.ts';
 import { literal, qualified, quoted } from '../common/sql/quote.ts';
-import { requalified, type StoredObject } from './dump/objects.ts';
+import { onTable, requalified, type StoredObject } from './dump/objects.ts';
 import { Refusal } from './errors.ts';
 import { isBookkeeping, refuseCollisions } from './existing.ts';
 import { isReplaceable } from './plan.ts';
@@ -7,10 +8,13 @@ import { databaseOf } from './rehearse.ts';
 import type { DumpSession } from './session.ts';
 import type { Workspace } from './workspace.ts';
 
-/** A table that is still in its staging database. */
+/** A table that is not in its place yet. */
 interface Move {
   readonly name: string;
-  readonly staging: string;
+  /** Its database in the dump. */
+  readonly source: string;
+  /** Where it is: in its staging database, or under a temporary name in its target database. */
+  from: readonly [database: string, name: string];
   readonly target: string;
   /**
    * The database to which an existing table with the same name is moved. Undefined if no such table
@@ -32,6 +36,8 @@ export class Publisher {
   readonly #workspace: Workspace;
   readonly #objects: readonly StoredObject[];
   readonly #replace: boolean;
+  /** The triggers that move into place with their tables. */
+  readonly #attached = new Set<StoredObject>();
 
   /** @param objects the stored objects, in the creation order that rehearse() found */
   constructor(workspace: Workspace, objects: readonly StoredObject[], replace: boolean) {
@@ -44,18 +50,43 @@ export class Publisher {
     const moves = await this.#moves(session);
     await this.#checkStaged(session, moves);
     await this.#createDatabases(session);
-    if (moves.length > 0) await this.#lock(session, moves);
+    const isReplacing = moves.some(({ replaced }) => replaced !== undefined);
+    if (isReplacing) await this.#lock(session, moves);
+    this.hasBegun ||= isReplacing;
+    await this.#dropTriggers(session, moves);
+    if (!isReplacing) for (const move of moves) await this.#attachTriggers(session, move);
     this.hasBegun = true;
     if (moves.length > 0) await this.#rename(session, moves);
-    // Create the triggers of the moved tables before UNLOCK TABLES, so that no application can
-    // write to a table that lacks its triggers.
-    const isLocked = ({ database, table }: StoredObject): boolean =>
-      moves.some(
-        ({ staging, name }) => name === table && staging === this.#workspace.staging(database),
-      );
-    for (const object of this.#objects.filter(isLocked)) await this.#create(session, object);
+    // Create the triggers of replaced tables before UNLOCK TABLES, so that no application can write
+    // to a table that lacks its triggers.
+    const locked = new Set(isReplacing ? moves.flatMap((move) => this.#triggersOf(move)) : []);
+    for (const object of locked) await this.#create(session, object);
     await session.query('UNLOCK TABLES');
-    for (const object of this.#objects) if (!isLocked(object)) await this.#create(session, object);
+    for (const object of this.#objects)
+      if (!locked.has(object) && !this.#attached.has(object)) await this.#create(session, object);
+  }
+
+  #triggersOf({ source, name }: Move): readonly StoredObject[] {
+    return this.#objects.filter(({ database, table }) => table === name && database === source);
+  }
+
+  /**
+   * Gives a new table its triggers under a temporary name, so that it appears complete even if this
+   * process is killed. A table with triggers can be renamed only within its database.
+   */
+  async #attachTriggers(session: DumpSession, move: Move): Promise<void> {
+    const triggers = this.#triggersOf(move);
+    if (triggers.length === 0) return;
+    const name = this.#workspace.arriving(move.source, move.name);
+    if (move.from[0] !== move.target)
+      await session.query(
+        `RENAME TABLE ${qualified(...move.from)} TO ${qualified(move.target, name)}`,
+      );
+    move.from = [move.target, name];
+    for (const trigger of triggers) {
+      await this.#define(session, onTable(trigger, name));
+      this.#attached.add(trigger);
+    }
   }
 
   /**
@@ -84,21 +115,23 @@ export class Publisher {
       const staging = this.#workspace.staging(source);
       // Fails if another import has removed the staging database in the meantime.
       const staged = await namesIn(`SHOW TABLES FROM ${staging}`);
-      const missing = tables.keys().find((name) => !staged.has(name));
-      if (missing !== undefined && !this.hasBegun)
-        throw new Refusal(
-          `MySQL stores the table ${missing} under another name. Write it in lower case.`,
-        );
       const present = await namesIn(
         `SELECT table_name FROM information_schema.tables WHERE table_schema = ${literal(target)}`,
       );
-      for (const [name, table] of tables.entries().filter(([one]) => staged.has(one))) {
-        const replaced = present.has(name) ? this.#workspace.replaced(source) : undefined;
+      for (const [name, table] of tables) {
+        const arriving = staged.has(name) ? '' : this.#workspace.arriving(source, name);
+        if (!staged.has(name) && !present.has(arriving)) {
+          if (this.hasBegun) continue;
+          throw new Refusal(
+            `MySQL stores the table ${name} under another name. Write it in lower case.`,
+          );
+        }
         moves.push({
           name,
-          staging,
+          source,
+          from: staged.has(name) ? [staging, name] : [target, arriving],
           target,
-          replaced,
+          replaced: present.has(name) ? this.#workspace.replaced(source) : undefined,
           mayOverwrite: this.#replace && isReplaceable(table),
         });
       }
@@ -111,7 +144,8 @@ export class Publisher {
     const constraintsIn = (database: string): Promise<readonly (readonly string[])[]> =>
       session.query(`SELECT table_name, constraint_type, LOWER(constraint_name)
         FROM information_schema.table_constraints WHERE constraint_schema = ${literal(database)}`);
-    for (const [staging, group] of Map.groupBy(moves, (move) => move.staging)) {
+    const waiting = moves.filter(({ from, target }) => from[0] !== target);
+    for (const [staging, group] of Map.groupBy(waiting, ({ from }) => from[0])) {
       const target = group[0]?.target ?? '';
       const names = new Set(group.map(({ name }) => name));
       const staged = (await constraintsIn(staging)).filter(([table = '']) => names.has(table));
@@ -133,11 +167,19 @@ export class Publisher {
    */
   async #lock(session: DumpSession, moves: readonly Move[]): Promise<void> {
     const replaced = moves.filter((move) => move.replaced !== undefined);
-    const tables = [
-      ...moves.map(({ staging, name }) => qualified(staging, name)),
+    // The RENAME of a dropped parent's successor adopts its children, which must be locked too.
+    const keys =
+      await session.query(`SELECT constraint_schema, table_name, unique_constraint_schema,
+      referenced_table_name FROM information_schema.referential_constraints`);
+    const arrivals = new Set(moves.map(({ target, name }) => qualified(target, name)));
+    const tables = new Set([
+      ...moves.map(({ from }) => qualified(...from)),
       ...replaced.map(({ target, name }) => qualified(target, name)),
-    ];
-    await session.query(`LOCK TABLES ${tables.map((table) => `${table} WRITE`).join(', ')}`);
+      ...keys.flatMap(([database = '', child = '', parentDatabase = '', parent = '']) =>
+        arrivals.has(qualified(parentDatabase, parent)) ? qualified(database, child) : [],
+      ),
+    ]);
+    await session.query(`LOCK TABLES ${[...tables].map((table) => `${table} WRITE`).join(', ')}`);
     for (const { target, name } of replaced.filter((move) => !move.mayOverwrite)) {
       const rows = await session.query(`SELECT 1 FROM ${qualified(target, name)} LIMIT 1`);
       if (rows.length > 0 && !isBookkeeping(target, name))
@@ -145,33 +187,46 @@ export class Publisher {
     }
   }
 
-  async #rename(session: DumpSession, moves: readonly Move[]): Promise<void> {
-    // Drop the triggers first, because RENAME TABLE cannot move a table with triggers to another
-    // database.
+  /** RENAME TABLE cannot move a table with triggers to another database. */
+  async #dropTriggers(session: DumpSession, moves: readonly Move[]): Promise<void> {
+    const moved = new Set(
+      moves.flatMap(({ from, target, name, replaced }) => [
+        qualified(...from),
+        ...(replaced === undefined ? [] : [qualified(target, name)]),
+      ]),
+    );
     const triggers = await session.query(`SELECT trigger_schema, event_object_table, trigger_name
       FROM information_schema.triggers`);
-    for (const [database = '', table, trigger = ''] of triggers) {
-      const isMoved = moves.some(
-        ({ staging, target, name }) => name === table && [staging, target].includes(database),
-      );
-      if (isMoved) await session.query(`DROP TRIGGER ${qualified(database, trigger)}`);
-    }
+    for (const [database = '', table = '', trigger = ''] of triggers)
+      if (moved.has(qualified(database, table)))
+        await session.query(`DROP TRIGGER ${qualified(database, trigger)}`);
+    for (const trigger of moves.flatMap((move) => this.#triggersOf(move)))
+      this.#attached.delete(trigger);
+  }
+
+  async #rename(session: DumpSession, moves: readonly Move[]): Promise<void> {
     const renames = [
       ...moves.flatMap(({ name, target, replaced }) =>
         replaced === undefined ? [] : `${qualified(target, name)} TO ${qualified(replaced, name)}`,
       ),
       ...moves.map(
-        ({ name, staging, target }) => `${qualified(staging, name)} TO ${qualified(target, name)}`,
+        ({ name, from, target }) => `${qualified(...from)} TO ${qualified(target, name)}`,
       ),
     ];
     await session.query(`RENAME TABLE ${renames.join(', ')}`);
   }
 
   async #create(session: DumpSession, object: StoredObject): Promise<void> {
-    const { plan } = this.#workspace;
-    await session.use(plan.database(object.database).target);
+    await session.use(this.#workspace.plan.database(object.database).target);
     await session.query(`DROP ${object.type} IF EXISTS ${quoted(object.name)}`);
+    await this.#define(session, object);
+  }
+
+  async #define(session: DumpSession, object: StoredObject): Promise<void> {
+    const { plan } = this.#workspace;
+    const { definerClause, database, settings } = object;
+    await session.use(plan.database(database).target);
     const sql = requalified(object, (name) => databaseOf(plan, name)?.target);
-    await session.execute(sql, object.settings);
+    await session.execute(edited(sql, definerClause ? [definerClause] : []), settings);
   }
 }

@@ -45,14 +45,38 @@ export function checkWidths(
   }
 }
 
+type Key = readonly [database: string, table: string, key: string];
 type KeyColumn = readonly [
-  table: string,
-  key: string,
+  ...Key,
   column: string,
   parentDatabase: string,
   parent: string,
   parentColumn: string,
 ];
+
+/**
+ * Finds the foreign keys that a row violates. Keys whose parent table is missing are left out.
+ * @param condition selects the keys in `information_schema.key_column_usage`
+ */
+export async function violatedKeys(root: Root, condition: string): Promise<readonly Key[]> {
+  const columns =
+    await root<KeyColumn>(`SELECT JSON_ARRAY(table_schema, table_name, constraint_name,
+      column_name, referenced_table_schema, referenced_table_name, referenced_column_name)
+    FROM information_schema.key_column_usage WHERE (${condition})
+      AND (referenced_table_schema, referenced_table_name)
+        IN (SELECT table_schema, table_name FROM information_schema.tables)`);
+  const keys = Map.groupBy(columns, (column) => JSON.stringify(column.slice(0, 3)));
+  const queries = [...keys].map(([key, parts]) => {
+    const [database = '', table = '', , , parentDatabase = '', parent = ''] = parts[0] ?? [];
+    const isSet = parts.map((part) => `c.${quoted(part[3])} IS NOT NULL`).join(' AND ');
+    const matches = parts
+      .map((part) => `p.${quoted(part[6])} = c.${quoted(part[3])}`)
+      .join(' AND ');
+    return `SELECT ${literal(key)} FROM ${qualified(database, table)} c WHERE ${isSet}
+      AND NOT EXISTS (SELECT 1 FROM ${qualified(parentDatabase, parent)} p WHERE ${matches}) LIMIT 1`;
+  });
+  return await root<Key>(...queries);
+}
 
 /**
  * Runs the foreign key checks that the dump requested, but that the import skipped while loading
@@ -67,25 +91,11 @@ export async function checkParents(
 ): Promise<void> {
   for (const [source, names] of tables) {
     const staging = workspace.staging(source);
-    const columns =
-      await root<KeyColumn>(`SELECT JSON_ARRAY(table_name, constraint_name, column_name,
-        referenced_table_schema, referenced_table_name, referenced_column_name)
-      FROM information_schema.key_column_usage WHERE table_schema = '${staging}'
-        AND table_name IN ${literals([...names])} AND (referenced_table_schema, referenced_table_name)
-          IN (SELECT table_schema, table_name FROM information_schema.tables)`);
-    const queries = [...Map.groupBy(columns, ([, key]) => key)].map(([key, parts]) => {
-      const [table = '', , , database = '', parent = ''] = parts[0] ?? [];
-      const isSet = parts.map((part) => `c.${quoted(part[2])} IS NOT NULL`).join(' AND ');
-      const matches = parts
-        .map((part) => `p.${quoted(part[5])} = c.${quoted(part[2])}`)
-        .join(' AND ');
-      return `SELECT JSON_QUOTE(${literal(`${key} of ${source}.${table}`)}) FROM ${qualified(staging, table)} c
-        WHERE ${isSet} AND NOT EXISTS (SELECT 1 FROM ${qualified(database, parent)} p WHERE ${matches}) LIMIT 1`;
-    });
-    const [violated] = await root<string>(...queries);
-    if (violated === undefined) continue;
+    const condition = `table_schema = '${staging}' AND table_name IN ${literals([...names])}`;
+    const [[, table, key] = []] = await violatedKeys(root, condition);
+    if (key === undefined) continue;
     throw new Refusal(
-      `A row violates the foreign key ${violated}. Add its parent row. To import rows without ` +
+      `A row violates the foreign key ${key} of ${source}.${table}. Add its parent row. To import rows without ` +
         'parents, begin the file with SET foreign_key_checks = 0; that also turns off cascades.',
     );
   }

@@ -1,8 +1,8 @@
 import { hash, randomBytes } from 'node:crypto';
-import { STAGING_DATABASE } from '../common/mysql/stored-names.ts';
+import { ARRIVING_TABLE, STAGING_DATABASE } from '../common/mysql/stored-names.ts';
 import { DATABASE, OPERATOR_DATABASE, USERS } from '../common/names.ts';
 import { newSecret } from '../common/security/secrets.ts';
-import { quoted } from '../common/sql/quote.ts';
+import { qualified, quoted } from '../common/sql/quote.ts';
 import type { Root } from './cluster.ts';
 import type { Existing } from './existing.ts';
 import type { DatabasePlan, Plan } from './plan.ts';
@@ -16,6 +16,8 @@ const DEFINER = /^holdfast_definer_[0-9a-f]{12}$/;
  */
 const STAGING_PRIVILEGES = `SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, REFERENCES,
   LOCK TABLES, CREATE VIEW, SHOW VIEW, CREATE ROUTINE, ALTER ROUTINE, EXECUTE, TRIGGER`;
+
+const AS_ANY_DEFINER = 'SET_ANY_DEFINER, ALLOW_NONEXISTENT_DEFINER, SYSTEM_USER';
 
 const account = (user: string): string => `'${user}'@'%'`;
 
@@ -35,6 +37,8 @@ async function grant(root: Root, grants: readonly Grant[]): Promise<void> {
 
 const LEFTOVERS = [
   "SELECT JSON_ARRAY('database', schema_name) FROM information_schema.schemata",
+  `SELECT JSON_ARRAY('table', table_name, table_schema) FROM information_schema.tables
+    WHERE table_name REGEXP '${ARRIVING_TABLE.source}'`,
   "SELECT JSON_ARRAY('user', user) FROM mysql.user WHERE host = '%'",
   "SELECT JSON_ARRAY('grant', user, db) FROM mysql.db",
   ...[
@@ -55,7 +59,8 @@ const LEFTOVERS = [
  * The loader account runs the dump's statements, and can write only to the staging databases. The
  * definer account creates the stored objects, and is then locked. It owns the objects until they
  * are transferred to an application account. Neither account has a global privilege, so MySQL
- * itself prevents a dump from changing accounts, replication or the epoch row.
+ * itself prevents a dump from changing accounts, replication or the epoch row. Only for a restore
+ * from the cluster's backups may the definer account create objects in the name of others.
  */
 export class Workspace {
   readonly plan: Plan;
@@ -65,7 +70,11 @@ export class Workspace {
   constructor(plan: Plan) {
     this.plan = plan;
     const targets = this.#databases.map(({ target }) => target).toSorted();
-    const digest = hash('sha256', JSON.stringify(targets)).slice(0, 12);
+    // An account that may name other definers must not be one that owns objects, and so remains.
+    const digest = hash('sha256', JSON.stringify(plan.keepsDefiners ? [targets] : targets)).slice(
+      0,
+      12,
+    );
     const id = randomBytes(6).toString('hex');
     this.loader = { user: `holdfast_import_${id}`, password: newSecret() };
     this.definer = { user: `holdfast_definer_${digest}`, password: newSecret() };
@@ -83,6 +92,11 @@ export class Workspace {
   /** The name of the database that holds the replaced tables until the import is complete. */
   replaced(source: string): string {
     return this.staging(source).replace('_new_', '_old_');
+  }
+
+  /** The name under which a table gets its triggers in the target database. */
+  arriving(source: string, table: string): string {
+    return `${this.loader.user}_${[...this.plan.database(source).tables.keys()].indexOf(table)}`;
   }
 
   /**
@@ -109,6 +123,7 @@ export class Workspace {
       // validate_password refuses an empty password, and password_history a repeated one.
       `CREATE USER IF NOT EXISTS ${account(user)} IDENTIFIED BY '${newSecret()}' ACCOUNT LOCK`,
       `ALTER USER ${account(user)} IDENTIFIED BY '${password}' ACCOUNT UNLOCK`,
+      ...(this.plan.keepsDefiners ? [`GRANT ${AS_ANY_DEFINER} ON *.* TO ${account(user)}`] : []),
       ...this.#databases.flatMap(({ source, target, options, isRecreated }) => {
         const collation = existing.find('DATABASE', target)?.[3];
         const initial = collation === undefined || isRecreated ? options : `COLLATE ${collation}`;
@@ -166,7 +181,7 @@ export class Workspace {
   }
 
   /**
-   * Drops the staging databases and accounts that any import has created, with two exceptions. The
+   * Drops the staging databases, tables and accounts that any import has created, with two exceptions. The
    * account that loads this import's dump is kept. An account that is still the DEFINER of a stored
    * object is only locked. The caller must hold the import lock.
    */
@@ -176,6 +191,9 @@ export class Workspace {
       rows.filter((row) => row[0] === kind && pattern.test(row[1])).map(([, name]) => name);
     const owners = named('definer', DEFINER);
     await root(
+      ...rows.flatMap(([kind, name, database = '']) =>
+        kind === 'table' ? `DROP TABLE ${qualified(database, name)}` : [],
+      ),
       ...named('database', STAGING_DATABASE).map((name) => `DROP DATABASE ${name}`),
       ...named('user', LOADER)
         .filter((user) => user !== this.loader.user)

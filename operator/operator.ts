@@ -110,8 +110,10 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
   const diagnostics = new Diagnostics(context);
   const sources = [...(host.certificates ?? []), accountPasswords(context, access)];
   const expiry = new ExpiryMonitor(sources, context.journal);
+  const stopped = new AbortController();
+  const holdsEvents = keepEventsRunning({ context, loop }, access, stopped.signal);
   const server = statusServer({
-    pages: pagesOf({ name, host }, metrics, { context, loop, diagnostics, expiry }),
+    pages: pagesOf({ name, host }, metrics, { context, loop, diagnostics, expiry, holdsEvents }),
     orders: {
       ...ordersOf(context, loop),
       [OPERATOR_API.kill]: killOrder(context, access),
@@ -119,9 +121,7 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
     },
     token: operatorToken(passwords.operator),
   });
-  const stopped = new AbortController();
   diagnostics.start(access, stopped.signal);
-  keepEventsRunning({ context, loop }, access, stopped.signal);
   new LostGateways(context).start(access, stopped.signal);
   void expiry.run(CLOCK, stopped.signal);
   context.watch.start();
@@ -172,12 +172,19 @@ function snapshotOf({ context, loop, diagnostics, expiry }: Dependencies): Snaps
 function pagesOf(
   { name, host }: Pick<OperatorOptions, 'name' | 'host'>,
   metrics: Metrics,
-  { context, loop, diagnostics, expiry }: Dependencies,
+  {
+    context,
+    loop,
+    diagnostics,
+    expiry,
+    holdsEvents,
+  }: Dependencies & { holdsEvents: () => boolean },
 ): Readonly<Record<string, Page>> {
   const status = (): string =>
     JSON.stringify({
       ...statusOf(name, context, loop, (members) => diagnostics.diagnose(members)),
       expiries: expiryViews(expiry.expiries, Date.now()),
+      ...(holdsEvents() && { eventsHeld: true }),
       ...host.status?.(),
     });
   return {

@@ -80,6 +80,8 @@ export interface OperatorView {
   readonly keylessTables?: readonly KeylessTable[];
   /** The certificates and passwords that expire. Operators up to 0.5.0 omit it. */
   readonly expiries?: readonly ExpiryView[];
+  /** Set while a restore holds the scheduled events. */
+  readonly eventsHeld?: true;
   /** On Kubernetes, the pods that fail their self-test. Operators up to 0.4.0 omit it. */
   readonly impairedPods?: readonly PodHealth[];
   readonly events: readonly EventView[];

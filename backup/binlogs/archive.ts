@@ -425,8 +425,8 @@ export class Archive {
     this.#catalog = { ...this.#catalog, sections: [...sections.slice(0, -1), changed] };
   }
 
-  /** Records the cluster's latest epoch, and the transactions that a failover discarded. */
-  note(known: Pick<Catalog, 'epoch' | 'undone'>): void {
+  /** Records the cluster's latest epoch, the transactions that a failover discarded, or its settings. */
+  note(known: Partial<Pick<Catalog, 'epoch' | 'undone' | 'installation'>>): void {
     this.#catalog = { ...this.#catalog, ...known };
   }
 

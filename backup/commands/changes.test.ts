@@ -12,6 +12,24 @@ test('`backup changes` lists DDL, except the CREATE … IF NOT EXISTS that the A
   assert.equal(await of('CREATE DEFINER=`a`@`%` TRIGGER IF NOT EXISTS x BEFORE'), undefined);
 });
 
+test("`backup changes` omits holdfast's own statements, but not those that change the user's tables", async () => {
+  const staging = 'holdfast_import_0123456789ab';
+  const isListed = async (statement: string, database = '') =>
+    (await suspicionOf('', { ...TRANSACTION, statement, database })) !== undefined;
+  assert.deepEqual(
+    [
+      await isListed('CREATE TABLE holdfast_operator.scheduled_event (a INT)'),
+      await isListed("ALTER USER 'holdfast_service'@'%' DISCARD OLD PASSWORD"),
+      await isListed(`DROP DATABASE ${staging}_new_0`),
+      await isListed('DROP TABLE t', `${staging}_new_0`),
+      await isListed(`RENAME TABLE \`shop\`.\`t\` TO \`${staging}_old_0\`.\`t\``),
+      await isListed('ALTER DEFINER=`holdfast_migration`@`%` VIEW v AS SELECT 1', 'shop'),
+      await isListed('DROP TABLE holdfast_operators', 'holdfast'),
+    ],
+    [false, false, false, false, true, true, true],
+  );
+});
+
 test('`backup changes` prints a statement with its default database and without its password hash', async () => {
   const statement =
     "CREATE USER 'app'@'%' IDENTIFIED WITH 'caching_sha2_password' AS '$A$005$hash'";

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gtidOf } from '../../common/binlog/gtid-event.ts';
 import { BinlogReader, summaryOf, type Transaction } from '../../common/binlog/reader.ts';
+import { FOLLOW_DATABASE, FOLLOWER_USER, UNSAFE_ROLE, USERS } from '../../common/names.ts';
 import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { Archive, binlogPath } from '../binlogs/archive.ts';
@@ -18,6 +19,22 @@ const MANY_BYTES = 50_000;
 /** The maximum number of characters to print of a statement. */
 const SHOWN = 160;
 
+/** Matches the names of holdfast's own databases, accounts and temporary tables. */
+const OWN_NAME = new RegExp(
+  `\\b(?:${[...Object.values(USERS), UNSAFE_ROLE, FOLLOWER_USER, FOLLOW_DATABASE].join('|')}|holdfast_(?:import|definer)_[0-9a-f]{12}\\w*)\\b`,
+);
+
+/** Whether holdfast ran a statement for its own purposes. When in doubt, it is the user's. */
+function isOfHoldfast(statement: string, database: string): boolean {
+  // An import replaces the user's tables with this statement.
+  if (/^RENAME TABLE .*_old_\d+`/s.test(statement)) return false;
+  // A definer or a body may name an account of holdfast, although the object is the user's.
+  const [head = ''] = statement
+    .replace(/DEFINER ?= ?\S+/, '')
+    .split(/\b(?:BEGIN|FOR EACH ROW|DO|AS|COMMENT)\b|\(/i, 1);
+  return OWN_NAME.test(head) || OWN_NAME.test(database);
+}
+
 /**
  * Describes a transaction that could be a mistake: DDL, or a bulk update or delete. Returns
  * undefined for ordinary writes.
@@ -30,7 +47,7 @@ export async function suspicionOf(
   if (statement !== undefined) {
     // Omit XA statements, and CREATE … IF NOT EXISTS, which the API service runs at each start.
     const isHarmless = /^(CREATE [^(]*IF NOT EXISTS|XA )/.test(statement);
-    if (isHarmless) return undefined;
+    if (isHarmless || isOfHoldfast(statement, database)) return undefined;
     return (
       summaryOf(statement).slice(0, SHOWN) +
       (database === '' ? '' : `  (default database: ${database})`)
@@ -38,7 +55,7 @@ export async function suspicionOf(
   }
   if ((payload?.uncompressedBytes ?? to - from) < MANY_BYTES) return undefined;
   const many = [...(await changedRows(path, transaction))].filter(
-    ([, bytes]) => bytes >= MANY_BYTES,
+    ([what, bytes]) => bytes >= MANY_BYTES && !OWN_NAME.test(what),
   );
   if (many.length === 0) return undefined;
   return many.map(([what, bytes]) => `${what}, ${Math.round(bytes / 1000)} KB of rows`).join('; ');

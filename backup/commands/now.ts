@@ -6,6 +6,7 @@ import { progressDisplay } from '../../common/terminal/display.ts';
 import type { BackupView } from '../status.ts';
 
 const POLL_MS = 500;
+const UPLOAD_MS = 15_000;
 
 /**
  * Requests a full backup from the backup process, and shows its progress.
@@ -48,4 +49,14 @@ export async function requestBackup(port: number, token: string): Promise<string
   const { text } = JSON.parse(response.body) as { readonly text: string };
   if (response.status !== 200) throw new Problem(text, { code: 'BACKUP_FAILED' });
   return text;
+}
+
+/**
+ * Has a running backup process upload what it has, so that a restore can reach the last seconds. A
+ * failure is ignored, because the restore reports what the repository lacks.
+ */
+export async function requestUpload(port: number, password: string): Promise<void> {
+  const headers = { authorization: `Bearer ${operatorToken(password)}` };
+  const request = { method: 'POST', path: BACKUP_API.upload, headers } as const;
+  await ask(port, request, AbortSignal.timeout(UPLOAD_MS)).catch(() => undefined);
 }

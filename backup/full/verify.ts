@@ -27,6 +27,7 @@ import type { Access } from '../members/members.ts';
 import type { PrivateMysqld } from '../private-mysqld.ts';
 import type { Repository } from '../repository/repository.ts';
 import { cutBinlogs, executedOn, replay } from '../restore/replay.ts';
+import { REPLICA_MS } from './clone.ts';
 import { gatherBinlogs } from './gather-binlogs.ts';
 
 export interface VerifyOptions {
@@ -52,10 +53,6 @@ const TRIES = 8;
 const AGAIN_MS = 500;
 /** While verification waits for binlogs, it fails if archiving makes no progress for this long. */
 const ARCHIVED_MS = 30_000;
-/**
- * How long to wait for a replica, as during a failover or restart, before discarding the backup.
- */
-const REPLICA_MS = 120_000;
 
 /** The objects that still have to be compared after a round. */
 interface Remaining {

@@ -3,6 +3,7 @@ import { Problem } from '../../common/errors/problem.ts';
 import { type GtidSet, parseGtidSet } from '../../common/gtid/set.ts';
 import { USERS } from '../../common/names.ts';
 import { type Member, Pool } from '../../mysql-client/connections/connections.ts';
+import { classify } from '../../mysql-client/errors.ts';
 import {
   type Fingerprints,
   type Query,
@@ -180,7 +181,8 @@ export async function snapshotOf(
     await inspect(watched, readAll);
   } catch (error) {
     inspection.signal.throwIfAborted();
-    if (!over.signal.aborted) throw error;
+    // A member that restarts also only ends the snapshot early.
+    if (!over.signal.aborted && classify(error) !== 'leaving') throw error;
   } finally {
     over.abort();
   }

@@ -75,6 +75,15 @@ interface SettingsChange {
   readonly settings: ReplaySettings;
 }
 
+/** The settings that differ from their defaults, by path. Each MySQL option has its own entry. */
+export type Changed = Readonly<Record<string, unknown>>;
+
+/** An installation's settings from the time `at` until the next record. */
+export interface SettingsRecord {
+  readonly at: number;
+  readonly values: Changed;
+}
+
 /** `archive.json`, which is uploaded together with the binlogs. */
 export interface Catalog {
   readonly format: 1;
@@ -94,6 +103,8 @@ export interface Catalog {
   readonly copies: readonly Copy[];
   /** Sorted oldest first. Absent in the catalogs of earlier releases. */
   readonly settingsChanges?: readonly SettingsChange[];
+  /** holdfast's own settings, oldest first. Absent in the catalogs of earlier releases. */
+  readonly installation?: readonly SettingsRecord[];
 }
 
 /** Returns the settings with which to replay a binlog, if they were recorded. */
@@ -132,6 +143,20 @@ export function stateBefore(text: string): Target {
     `Expected a GTID in the form UUID:NUMBER or UUID:TAG:NUMBER, not ${text}. To find one, ` +
       'run npx holdfast backup changes.',
   );
+}
+
+/** Returns the recovery target that `--at` or `--before` names. */
+export function targetOf({
+  at,
+  before,
+}: {
+  readonly at?: number;
+  readonly before?: string;
+}): Target {
+  if (at !== undefined && before !== undefined)
+    throw new UsageError('Specify either --at or --before, not both.');
+  if (at !== undefined) return { at };
+  return before === undefined ? 'newest' : stateBefore(before);
 }
 
 /** A restore plan: a full backup and the binlogs to apply to it. */

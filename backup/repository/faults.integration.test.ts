@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createServer, request, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { CACHE_DIR } from '../../common/paths.ts';
@@ -11,7 +8,7 @@ import { temporaryDirectory } from '../../harness/directory.ts';
 import { findRestic } from '../../platform/local/programs/programs.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { Archive } from '../binlogs/archive.ts';
-import { startS3 } from '../testing/s3.ts';
+import { credentials, refuse, startObjectStore } from '../testing/object-store.ts';
 import { Repository } from './repository.ts';
 import { Uploader } from './uploader.ts';
 
@@ -21,39 +18,12 @@ const LIMIT = { timeout: 400_000 };
 const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
 const TABLE = randomBytes(300_000);
 
-/** Returns true if it has handled the request. */
-type Fault = (incoming: IncomingMessage, response: ServerResponse) => boolean | Promise<boolean>;
-
-const deny = (response: ServerResponse): boolean =>
-  Boolean(
-    response
-      .writeHead(403, { 'content-type': 'application/xml' })
-      .end('<Error><Code>AccessDenied</Code><Message>Access Denied.</Message></Error>'),
-  );
-
 async function setUp(t: TestContext) {
-  const { port, server } = await startS3();
-  const state = { fault: (() => false) as Fault, writes: 0, cutsAbove: Infinity };
-  const forward = async (incoming: IncomingMessage, response: ServerResponse): Promise<void> => {
-    const { method, url: path, headers } = incoming;
-    if (method === 'PUT' || method === 'DELETE') state.writes += 1;
-    if (await state.fault(incoming, response)) return;
-    const upstream = request({ host: '127.0.0.1', port, method, path, headers }, (result) => {
-      response.writeHead(result.statusCode ?? 500, result.headers);
-      if (Number(result.headers['content-length']) > state.cutsAbove)
-        result.once('data', (part) =>
-          response.write(part.subarray(0, 100), () => response.destroy()),
-        );
-      else result.pipe(response);
-    });
-    incoming.pipe(upstream.on('error', () => response.destroy()));
-  };
-  const proxy = createServer((incoming, response) => void forward(incoming, response));
-  await once(proxy.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => [proxy, server].map((one) => one.close().closeAllConnections()));
-  Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'first', AWS_SECRET_ACCESS_KEY: 'b' });
+  const state = await startObjectStore();
+  t.after(state.stop);
+  Object.assign(process.env, credentials('first'));
   const directory = temporaryDirectory('holdfast-faults-');
-  const location = `s3:http://127.0.0.1:${(proxy.address() as AddressInfo).port}/bucket/backups`;
+  const { location } = state;
   const repository = new Repository({
     restic,
     location,
@@ -78,17 +48,47 @@ async function setUp(t: TestContext) {
 slowTest('a restore writes nothing, and a cut download is not corruption', LIMIT, async (t) => {
   const { state, repository, upload, back } = await setUp(t);
   const id = await upload('table');
-  Object.assign(state, { writes: 0, cutsAbove: 100_000 });
-  await assert.rejects(repository.restore(id, back, t.signal), {
+  state.requests.length = 0;
+  state.cutsAbove = 100_000;
+  const reported: string[] = [];
+  const report = (text: string) => reported.push(text);
+  await assert.rejects(repository.restore(id, { ...back, report }, t.signal), {
     code: 'BACKUP_REPOSITORY_UNAVAILABLE',
   });
+  assert.match(reported[0] ?? '', /^retrying a download: .*EOF/);
   state.cutsAbove = Infinity;
   await repository.restore(id, back, t.signal);
+  assert.ok(readFileSync(join(back.directory, 'table')).equals(TABLE));
   assert.deepEqual(
-    [readFileSync(join(back.directory, 'table')).equals(TABLE), state.writes],
-    [true, 0],
+    state.requests.filter((one) => !/^(?:GET|HEAD) /.test(one)),
+    [],
   );
 });
+
+slowTest('a full bucket fails uploads with the cause, and still restores', LIMIT, async (t) => {
+  const { state, repository, upload, back } = await setUp(t);
+  const id = await upload('table');
+  state.fault = ({ method }, response) =>
+    method === 'PUT' &&
+    refuse(response, 400, 'XMinioAdminBucketQuotaExceeded', 'Bucket quota exceeded');
+  await assert.rejects(upload('expiring'), { code: 'DISK_FULL' });
+  await repository.restore(id, back, t.signal);
+  assert.ok(readFileSync(join(back.directory, 'table')).equals(TABLE));
+});
+
+slowTest(
+  "restic's exit codes tell a missing repository from a wrong password",
+  LIMIT,
+  async (t) => {
+    const { state, directory } = await setUp(t);
+    const at = (location: string, password: string) =>
+      new Repository({ restic, location, password, cacheDir: join(directory, 'cache') });
+    assert.equal(await at(`${state.location}-other`, 'a').exists(), false);
+    await assert.rejects(at(state.location, 'b').exists(), { code: 'BACKUP_PASSWORD_INVALID' });
+    state.stop();
+    await assert.rejects(at(state.location, 'a').exists(), /cannot be reached/);
+  },
+);
 
 slowTest('a restore starts over when a prune moves its data', LIMIT, async (t) => {
   const { state, repository, upload, back } = await setUp(t);
@@ -110,9 +110,9 @@ slowTest('a restore starts over when a prune moves its data', LIMIT, async (t) =
 slowTest('rotated credentials are used without a restart', LIMIT, async (t) => {
   const { state, repository } = await setUp(t);
   state.fault = ({ headers }, response) =>
-    !String(headers.authorization).includes('Credential=second/') && deny(response);
+    !String(headers.authorization).includes('Credential=second/') && refuse(response);
   await assert.rejects(repository.find(), /was denied/);
-  process.env['AWS_ACCESS_KEY_ID'] = 'second';
+  Object.assign(process.env, credentials('second'));
   await repository.find();
 });
 
@@ -123,7 +123,7 @@ slowTest('a failed prune stays a problem until a prune succeeds', LIMIT, async (
   const uploader = new Uploader({ archive, repository, directory, uploadMs: 5000 });
   for (let count = 0; count < 3; count += 1) await uploader.upload(t.signal);
   state.fault = ({ method, url = '' }, response) =>
-    method === 'DELETE' && !url.includes('/locks/') && deny(response);
+    method === 'DELETE' && !url.includes('/locks/') && refuse(response);
   await uploader.prune(t.signal);
   await uploader.upload(t.signal);
   assert.equal(uploader.problem, undefined);

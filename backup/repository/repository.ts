@@ -4,12 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Output } from '../../common/system/run.ts';
 import { Archive, binlogPath, UPLOADED } from '../binlogs/archive.ts';
 import { type Catalog, filesOf, snapshotsOf } from './catalog.ts';
-import {
-  DamagedError,
-  LockedError,
-  MissingError,
-  unreadable,
-} from './restic-errors.ts';
+import { DamagedError, LockedError, MissingError, unreadable } from './restic-errors.ts';
 import { type RepositoryOptions, type ResticOptions, runRestic } from './restic.ts';
 
 export type { RepositoryOptions } from './restic.ts';
@@ -258,7 +253,11 @@ export class Repository {
     report?: Download['report'],
   ): Promise<string> {
     const indexFiles = async (): Promise<ReadonlySet<string>> =>
-      new Set((await this.#run(['list', 'index', '--no-lock'], { ...options, isLong: false })).split('\n'));
+      new Set(
+        (await this.#run(['list', 'index', '--no-lock'], { ...options, isLong: false })).split(
+          '\n',
+        ),
+      );
     for (let tries = 1; ; tries += 1) {
       const before = await indexFiles();
       try {
@@ -321,7 +320,10 @@ export class Repository {
    * @throws Problem if the repository is corrupt
    */
   async check(part: number, parts: number, signal: AbortSignal): Promise<void> {
-    await this.#restic(['check', '--no-lock', `--read-data-subset=${part}/${parts}`], { signal, isLong: true });
+    await this.#restic(['check', '--no-lock', `--read-data-subset=${part}/${parts}`], {
+      signal,
+      isLong: true,
+    });
   }
 
   /** Removes the locks of processes that were killed. */
@@ -375,10 +377,7 @@ export class Repository {
   }
 
   /** Runs a command that needs the exclusive lock, between other processes' uploads. */
-  async #whenUnlocked(
-    args: readonly string[],
-    options: ResticOptions = {},
-  ): Promise<string> {
+  async #whenUnlocked(args: readonly string[], options: ResticOptions = {}): Promise<string> {
     for (let tries = 1; ; tries += 1) {
       try {
         await this.#run(['unlock'], options);

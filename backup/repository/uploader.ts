@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Archive, UPLOADED } from '../binlogs/archive.ts';
+import { readChanged, withRecord } from '../restore/installation-settings.ts';
 import { type Catalog, snapshotsOf } from './catalog.ts';
 import { withoutDiscarded } from './expiry.ts';
 import { Ownership } from './ownership.ts';
@@ -48,6 +49,8 @@ export interface UploaderOptions {
   readonly directory: string;
   /** The delay between the end of one upload and the start of the next. */
   readonly uploadMs: number;
+  /** The JSON file with the installation's settings, which are stored with the backups. */
+  readonly settingsFile?: string;
   /** Whether uploaded binlogs must leave the working directory, to free space. Default: never. */
   readonly mustOffload?: () => boolean;
   /** Called when the archive has got a new cluster ID, because another installation uses this one. */
@@ -145,13 +148,16 @@ export class Uploader {
   }
 
   /** Uploads the archive if it has changed, or if `IDLE_UPLOAD_MS` has passed. */
-  async uploadNew(signal: AbortSignal): Promise<void> {
-    const { archive, repository } = this.#options;
+  async uploadNew(signal: AbortSignal, isForced = false): Promise<void> {
+    const { archive, repository, settingsFile } = this.#options;
+    archive.note({
+      installation: withRecord(archive.catalog, readChanged(settingsFile), Date.now()),
+    });
     if (archive.catalog.sections.length === 0 || archive.isRecovering || this.isWaiting) {
       this.#movedAt = performance.now();
       return;
     }
-    const isOld = revisionOf(archive.catalog) === this.#uploaded.revision;
+    const isOld = !isForced && revisionOf(archive.catalog) === this.#uploaded.revision;
     if (isOld && !this.#isOffloadDue && Date.now() - this.#uploaded.at < IDLE_UPLOAD_MS) {
       this.#noteCurrent();
       return;
@@ -353,9 +359,10 @@ function lastUploaded({ archive, repository, directory }: UploaderOptions): Cata
 }
 
 /** Leaves out the GTID sets of files and backups, which can add up to many megabytes. */
-const revisionOf = ({ sections, copies, undone }: Catalog): string =>
+const revisionOf = ({ sections, copies, undone, installation }: Catalog): string =>
   JSON.stringify([
     sections.map(({ files }) => files.map(({ name, bytes, to }) => [name, bytes, to])),
     copies.map(({ snapshot }) => snapshot),
     undone,
+    installation?.at(-1)?.at,
   ]);

@@ -14,7 +14,12 @@ import type { Passwords } from '../../servers/mysql/accounts.ts';
 import type { MemberDirectory } from '../../servers/mysql/files.ts';
 import { checkVersion } from '../../servers/mysql/initialize.ts';
 import { binlogPath } from '../binlogs/archive.ts';
-import { PRIVATE_FILES, type PrivateMysqld, SMALL_POOL_MIB, startPrivateMysqld } from '../private-mysqld.ts';
+import {
+  PRIVATE_FILES,
+  type PrivateMysqld,
+  SMALL_POOL_MIB,
+  startPrivateMysqld,
+} from '../private-mysqld.ts';
 import {
   type Plan,
   type Target,
@@ -29,6 +34,7 @@ import {
 } from '../repository/catalog.ts';
 import type { Archived, Repository } from '../repository/repository.ts';
 import { DamagedError } from '../repository/restic-errors.ts';
+import { type EventsMode, holdEvents } from './held-events.ts';
 import { type CutBinlogs, cutBinlogs, replay } from './replay.ts';
 import { pauseRestoredMigration } from './restored-migration.ts';
 
@@ -158,6 +164,12 @@ export interface Place {
   readonly mysqld: Program;
   /** The passwords of the new cluster. */
   readonly passwords: Passwords;
+  /** Default: as much as helps, if the memory is free. */
+  readonly bufferPoolMiB?: number;
+  /** Default: `hold` after a point-in-time recovery. */
+  readonly events?: EventsMode | undefined;
+  /** Called with the time that the restore has reached (Unix ms), and with what it has held. */
+  readonly onRestored?: (at: number, holdsEvents: boolean) => void;
   /** Reads the restored data, before its temporary server stops. */
   readonly inspect?: (server: PrivateMysqld) => Promise<void>;
   readonly report: (text: string) => void;
@@ -220,15 +232,17 @@ async function restoreFiles(planned: PlannedRestore, place: Place): Promise<CutB
   await checkVersion(directory, mysqld.version);
   const binlogs = await fetchBinlogs(planned, place);
   report('starting MySQL');
-  const bufferPoolMiB = bufferPoolFor(planned.plan);
+  const { bufferPoolMiB = bufferPoolFor(planned.plan) } = place;
   const { settings } = copy;
   const server = await startPrivateMysqld({ mysqld, directory, settings, bufferPoolMiB, signal });
   try {
     await replay({ server, directory, binlogs, catalog, undone, signal, report });
     await introduce(server, planned, place);
     await pauseRestoredMigration(server.query);
+    const holdsEvents = await holdEvents(server, planned.target, place.events);
     await place.inspect?.(server);
     await server.stop();
+    place.onRestored?.(timeOf(planned.target, binlogs), holdsEvents);
   } catch (error) {
     await server.kill();
     signal.throwIfAborted();
@@ -238,6 +252,9 @@ async function restoreFiles(planned: PlannedRestore, place: Place): Promise<CutB
     rmSync(join(directory.root, name), { recursive: true, force: true });
   return binlogs;
 }
+
+const timeOf = (target: Target, { next }: CutBinlogs): number =>
+  target !== 'newest' && 'at' in target ? target.at : (next?.committedAt ?? Infinity);
 
 const isBehind =
   (target: Target) =>

@@ -39,6 +39,7 @@ import {
   secretVariable,
   variable,
 } from '../pods.ts';
+import { SETTINGS_CONFIG_MAP } from '../recorded-settings.ts';
 
 /*
  * Backups need MySQL, restic and Node in one container, and no image has all three. To avoid
@@ -71,6 +72,13 @@ const CREDENTIALS_MOUNT: V1VolumeMount = {
   readOnly: true,
 };
 
+/** The settings that are stored with the backups. Only the namespace of shard 0 has them. */
+const SETTINGS: V1Volume = {
+  name: 'installation-settings',
+  configMap: { name: SETTINGS_CONFIG_MAP, optional: true },
+};
+const SETTINGS_MOUNT: V1VolumeMount = { name: SETTINGS.name, mountPath: '/etc/holdfast-settings' };
+
 /**
  * The pod fields and labels that let a pod access cloud storage through its ServiceAccount
  * (workload identity). The labels are empty unless the backup repository is on Azure.
@@ -99,7 +107,7 @@ export function toolContainers(settings: Settings): V1Container[] {
     copying(
       'copy-node',
       'holdfast',
-      '/usr/local/bin/node package.json node_modules backup common config servers mysql-client operator',
+      '/usr/local/bin/node package.json node_modules backup common config servers mysql-client operator migrate maintenance',
     ),
     copying('copy-restic', 'restic', '/usr/bin/restic /etc/ssl/certs/ca-certificates.crt'),
   ];
@@ -119,9 +127,10 @@ const toolUser = (
     // PATH includes MySQL Shell's directory, because that is where the MySQL image has mysqlbinlog.
     variable('PATH', `${TOOLS}:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec/mysqlsh`),
     variable('SSL_CERT_FILE', `${TOOLS}/ca-certificates.crt`),
+    variable('BACKUP_SETTINGS_FILE', `${SETTINGS_MOUNT.mountPath}/settings`),
     ...env,
   ],
-  volumeMounts: [TOOLS_MOUNT, TMP_MOUNT, CREDENTIALS_MOUNT, ...volumeMounts],
+  volumeMounts: [TOOLS_MOUNT, TMP_MOUNT, CREDENTIALS_MOUNT, SETTINGS_MOUNT, ...volumeMounts],
 });
 
 const environmentOf = (settings: Settings): V1EnvVar[] => [
@@ -130,6 +139,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   caVariable('mysql', settings),
   variable('BACKUP_REPOSITORY', settings.backup.repository),
   variable('BACKUP_UPLOAD_SECONDS', settings.backup.uploadSeconds),
+  variable('BACKUP_CLONE_MIB_PER_SECOND', settings.backup.cloneMiBPerSecond),
   variable('BACKUP_FOLDER', '/var/lib/backup'),
   secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
   secretVariable('MYSQL_REPLICATION_PASSWORD', USERS.replication),
@@ -151,7 +161,7 @@ const podOf = (settings: Settings): V1PodSpec => ({
       ...healthProbes('backup'),
     }),
   ],
-  volumes: [scratch('tools', '1Gi'), scratch('tmp', '1Gi'), CREDENTIALS],
+  volumes: [scratch('tools', '1Gi'), scratch('tmp', '1Gi'), CREDENTIALS, SETTINGS],
 });
 
 /** The backup StatefulSet and its Service, if a backup repository is configured. */
@@ -189,7 +199,7 @@ export function restoring(
   isFurtherShard: boolean,
 ): { readonly initContainers: V1Container[]; readonly volumes: V1Volume[] } {
   const {
-    restore: { repository, until, cluster },
+    restore: { repository, until, cluster, events },
     mysql,
   } = settings;
   if (repository === '') return { initContainers: [], volumes: [] };
@@ -204,6 +214,7 @@ export function restoring(
       variable('STATE', STATE_PATH),
       variable('BACKUP_REPOSITORY', repository),
       variable('RESTORE_UNTIL', until),
+      variable('RESTORE_EVENTS', events),
       variable('RESTORE_CLUSTER', cluster.split(',')[0] ?? ''),
       ...(isFurtherShard ? [variable('RESTORE_OPTIONAL', 'yes')] : []),
     ],
@@ -214,6 +225,7 @@ export function restoring(
     volumes: [
       scratch('tools', '1Gi'),
       CREDENTIALS,
+      SETTINGS,
       { name: 'state', configMap: { name: STATE_CONFIG_MAP, optional: true } },
     ],
   };

@@ -18,11 +18,11 @@ interface ImportOptions extends Where {
   readonly check?: boolean;
 }
 
-const counted = (count: number, noun: string): string =>
+export const counted = (count: number, noun: string): string =>
   `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
 
 /** Summarizes the plan, for example as `3 tables, 1 view into shop`. */
-function contents(plan: Plan): string {
+export function contents(plan: Plan): string {
   const databases = [...plan.databases.values()];
   const objects = [...Map.groupBy(plan.objects, ({ type }) => type.toLowerCase())];
   const counts = [
@@ -100,7 +100,7 @@ export async function importDump(options: ImportOptions, path: string): Promise<
  * Returns an AbortSignal that fires on SIGINT or SIGTERM, so that the import can clean up. Sending
  * the same signal again ends the process.
  */
-function interruption(): AbortSignal {
+export function interruption(): AbortSignal {
   const controller = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => controller.abort());
   return controller.signal;

@@ -92,8 +92,10 @@ export const pause = (where: Where): Promise<number> =>
   sendToOperator(where, { path: OPERATOR_API.pause, timeoutMs: PAUSE_MS });
 
 /** `holdfast resume`: resumes automatic failover and repair. */
-export const resume = (where: Where): Promise<number> =>
-  sendToOperator(where, { path: OPERATOR_API.resume, timeoutMs: PAUSE_MS });
+export const resume = async (where: Where & { readonly events?: boolean }): Promise<number> =>
+  where.events === true
+    ? (await import('../restore/release-events.ts')).releaseEvents(where)
+    : sendToOperator(where, { path: OPERATOR_API.resume, timeoutMs: PAUSE_MS });
 
 /** `holdfast kill`: kills a MySQL session on a member. */
 export const kill = (where: Where, member: string, session: number): Promise<number> =>

@@ -17,6 +17,7 @@ function local(where: Where) {
   return {
     stack: async () => (await import('../../platform/local/running-stack.ts')).localStack(data),
     backups: (): Promise<typeof Backups> => import('../../platform/local/backup/commands.ts'),
+    exporter: async () => (await import('../../platform/local/backup/export.ts')).exporterAt(where),
     shards: () => Promise.resolve(storedShards(data)),
     /**
      * Returns the shard that the command targets, and the location of the installation's shard 0.
@@ -44,6 +45,7 @@ function kubernetes(where: Where): Platform {
     stack: async () =>
       (await import('../../platform/kubernetes/running-stack.ts')).kubernetesStack(namespace),
     backups: () => import('../../platform/kubernetes/backups.ts'),
+    exporter: async () => (await import('../../platform/kubernetes/export.ts')).exporterAt(where),
     shards: () => installedShards(new Kube(namespace)),
     async locate() {
       const parent = await parentOf(new Kube(namespace));

@@ -15,7 +15,14 @@ const LOCATION = ['--target', '--namespace', '--data'];
 const KUBERNETES_ONLY = ['--namespace', '--url'];
 const DRILL_RUN = ['--runs', '--slack', '--out', '--json', '--url', '--namespace', '--data'];
 
-const SIZED_BENCHMARKS = new Set(['all', 'backup', 'large-database', 'migration', 'recovery']);
+const SIZED_BENCHMARKS = new Set([
+  'all',
+  'backup',
+  'large-database',
+  'migration',
+  'recovery',
+  'replay',
+]);
 const SINGLE_RUN_BENCHMARKS = new Set(['backup', 'large-database', 'gateway-memory']);
 const UNTIMED_BENCHMARKS = new Set([
   ...SINGLE_RUN_BENCHMARKS,
@@ -25,6 +32,10 @@ const UNTIMED_BENCHMARKS = new Set([
   'mysql-primary-kill',
   'peers-kill',
 ]);
+
+const inPlaceRules = (): readonly Rule[] => [
+  [true, ['--of', '--events'], 'on a restore into the running cluster'],
+];
 
 const COMMAND_RULES: Readonly<Record<string, (invocation: Invocation) => readonly Rule[]>> = {
   synth: () => [
@@ -50,6 +61,8 @@ const COMMAND_RULES: Readonly<Record<string, (invocation: Invocation) => readonl
       'with --check, which reads only the file',
     ],
   ],
+  'restore table': inPlaceRules,
+  'restore database': inPlaceRules,
   monitoring: ({ operands }) => [
     [operands[0] === 'dashboard', ['--name', '--namespace'], 'on the Grafana dashboard'],
   ],
@@ -99,7 +112,11 @@ const COMMAND_RULES: Readonly<Record<string, (invocation: Invocation) => readonl
       'on the list of benchmarks',
     ],
     [!operands.some((name) => SIZED_BENCHMARKS.has(name)), ['--gigabytes'], 'on these benchmarks'],
-    [operands.every((name) => SINGLE_RUN_BENCHMARKS.has(name)), ['--pairs'], 'on these benchmarks'],
+    [
+      operands.every((name) => SINGLE_RUN_BENCHMARKS.has(name) || name === 'replay'),
+      ['--pairs'],
+      'on these benchmarks',
+    ],
     [operands.every((name) => UNTIMED_BENCHMARKS.has(name)), ['--seconds'], 'on these benchmarks'],
   ],
 };

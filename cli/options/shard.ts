@@ -33,6 +33,8 @@ export const FOR_ONE_SHARD: ReadonlySet<string> = new Set([
   'backup changes',
   'backup remove',
   'backup repair',
+  'restore table',
+  'restore database',
   'upgrade-mysql',
 ]);
 

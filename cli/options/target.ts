@@ -52,6 +52,8 @@ const COMMANDS: Readonly<Record<Scope, readonly string[]>> = {
     'backup changes',
     'backup remove',
     'backup repair',
+    'restore table',
+    'restore database',
     'data keep',
     'data discard',
     'drill',

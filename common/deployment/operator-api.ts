@@ -35,6 +35,8 @@ export const OPERATOR_API = {
 export const BACKUP_API = {
   /** Takes a full backup, and responds once it is verified. */
   copy: '/copy',
+  /** Uploads the latest binary logs without waiting for the interval. */
+  upload: '/upload',
 } as const;
 
 /** A command to send to the operator. */

@@ -9,6 +9,9 @@ export const storedName = (name: string, lowerCaseNames = false): string =>
 /** Matches the names of an import's temporary databases. */
 export const STAGING_DATABASE = /^holdfast_import_[0-9a-f]{12}_(?:new|old)_\d+$/;
 
+/** Matches the temporary name of an imported table that is getting its triggers. Also valid in SQL. */
+export const ARRIVING_TABLE = /^holdfast_import_[0-9a-f]{12}_[0-9]+$/;
+
 const SYSTEM_DATABASES = new Set([
   'mysql',
   'sys',

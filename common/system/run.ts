@@ -88,7 +88,9 @@ export function run(argv: readonly string[], options: RunOptions = {}): Promise<
       if (code === 0) return resolve(output);
       const last = output.stderr.trim().split('\n').slice(-3).join(' / ');
       const text = `${argv.join(' ')} exited with ${signal ?? code}: ${last}`;
-      reject(new RunError(text, output.stderr + output.stdout, code === null ? {} : { exitCode: code }));
+      reject(
+        new RunError(text, output.stderr + output.stdout, code === null ? {} : { exitCode: code }),
+      );
     });
     child.stdin.on('error', () => undefined).end(input);
   });

@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { crc32, createGunzip } from 'node:zlib';
+import { Problem } from '../../common/errors/problem.ts';
+import { UsageError } from '../../common/terminal/command.ts';
 import { Refusal } from '../errors.ts';
 
 const CHUNK_BYTES = 256 * 1024;
@@ -26,7 +28,7 @@ const OTHER_FORMATS: readonly (readonly [magic: string, offset: number, advice: 
 const OPEN_ERRORS: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file. Check the path',
   EACCES: 'permission denied. Make it readable for this user',
-  ENOSPC: `a pipe is copied to ${tmpdir()}, which is full. Set TMPDIR, or import from a file`,
+  ENOSPC: `it is copied to ${tmpdir()}, which is full. Set TMPDIR to a larger directory`,
 };
 
 /** A dump that can be read several times. Text is returned as latin1, one character per byte. */
@@ -48,12 +50,21 @@ export class DumpFile {
    * @param path `-` for standard input
    * @throws Refusal if the file cannot be read
    */
-  static async open(path: string): Promise<DumpFile> {
+  static open(path: string): Promise<DumpFile> {
+    return DumpFile.#of(seekable(path), path);
+  }
+
+  /** Copies a generated dump to a temporary file. */
+  static from(chunks: AsyncIterable<Buffer>): Promise<DumpFile> {
+    return DumpFile.#of(spooled(chunks), 'the dump');
+  }
+
+  static async #of(opening: Promise<FileHandle>, path: string): Promise<DumpFile> {
     try {
-      const handle = await seekable(path);
+      const handle = await opening;
       return new DumpFile(handle, (await handle.stat()).size);
     } catch (cause) {
-      if (cause instanceof Refusal) throw cause;
+      if (cause instanceof Problem || cause instanceof UsageError) throw cause;
       const { code = '', message } = cause as NodeJS.ErrnoException;
       throw new Refusal(`Cannot read ${path}: ${OPEN_ERRORS[code] ?? message}.`, { cause });
     }

@@ -1,4 +1,4 @@
-import { edited, findWords, removal, type Token } from '../../common/sql/dump-tokens.ts';
+import { type Edit, edited, findWords, removal, type Token } from '../../common/sql/dump-tokens.ts';
 import { bytesOf } from '../../common/sql/latin1.ts';
 import { quoted } from '../../common/sql/quote.ts';
 import type { Named } from '../../common/sql/token-cursor.ts';
@@ -19,6 +19,20 @@ export interface StoredObject extends Named {
   readonly lowerCaseNames?: boolean | undefined;
   /** The table of a trigger. */
   readonly table: string | undefined;
+  /** Set if the object keeps its definer: the edit that puts the DEFINER clause back. */
+  readonly definerClause?: Edit | undefined;
+}
+
+function tableAfterOn(tokens: readonly Token[]): Token | undefined {
+  const on = findWords(tokens, 'ON');
+  return tokens[tokens[on + 2]?.word === '.' ? on + 3 : on + 1];
+}
+
+/** Returns a trigger that is defined on another table of the same database. */
+export function onTable(trigger: StoredObject, name: string): StoredObject {
+  const table = tableAfterOn(new Cursor(trigger, trigger.settings).rest());
+  const edits = table === undefined ? [] : [{ ...table, text: quoted(name) }];
+  return { ...trigger, sql: edited(trigger.sql, edits) };
 }
 
 export function readObject({
@@ -32,9 +46,7 @@ export function readObject({
     settings,
   } = cursor;
   const tokens = cursor.rest();
-  const on = findWords(tokens, 'ON');
-  const tableAt = tokens[on + 2]?.word === '.' ? on + 3 : on + 1;
-  const table = type === 'TRIGGER' ? tokens[tableAt] : undefined;
+  const table = type === 'TRIGGER' ? tableAfterOn(tokens) : undefined;
   // Remove the semicolon that mysqldump leaves at the end of a trigger's body, because MySQL would
   // reject it.
   const semicolon = tokens.slice(-1).filter(({ word }) => word === ';');

@@ -1,6 +1,6 @@
 import { isProtected, storedName } from '../../common/mysql/stored-names.ts';
 import { DATABASE } from '../../common/names.ts';
-import { removal, unquoted } from '../../common/sql/dump-tokens.ts';
+import { type Edit, removal, unquoted } from '../../common/sql/dump-tokens.ts';
 import { textOf } from '../../common/sql/latin1.ts';
 import type { Named } from '../../common/sql/token-cursor.ts';
 import { CLIENT_COMMAND, Refusal, SCRATCH_SERVER } from '../errors.ts';
@@ -42,6 +42,8 @@ export interface ObjectStep extends Named {
   readonly type: ObjectType;
   readonly isConditional: boolean;
   readonly definer: string | undefined;
+  /** The edit that puts the DEFINER clause back, after the cursor's edits. */
+  readonly definerClause: Edit | undefined;
   readonly cursor: Cursor;
 }
 
@@ -222,7 +224,7 @@ export class StepReader {
       return this.#index(cursor);
     cursor.take('OR REPLACE');
     if (cursor.take('ALGORITHM =')) cursor.next();
-    const definer = takeDefiner(cursor);
+    const { definer, definerClause } = takeDefiner(cursor);
     cursor.take('SQL SECURITY DEFINER', 'SQL SECURITY INVOKER');
     cursor.take('JSON RELATIONAL DUALITY', 'JSON DUALITY');
     const type = OBJECT_TYPES.find((one) => cursor.take(one)) ?? unsupported(cursor);
@@ -232,6 +234,7 @@ export class StepReader {
       type,
       isConditional,
       definer,
+      definerClause,
       ...cursor.named(this.#database),
       cursor,
     };
@@ -309,14 +312,19 @@ function databaseStep(kind: DatabaseStep['kind'], cursor: Cursor): Step {
 }
 
 /** Removes the DEFINER clause from the statement, and returns the account that it names. */
-function takeDefiner(cursor: Cursor): string | undefined {
+function takeDefiner(cursor: Cursor): Pick<ObjectStep, 'definer' | 'definerClause'> {
   const keyword = cursor.take('DEFINER =');
-  if (keyword === undefined) return undefined;
+  if (keyword === undefined) return { definer: undefined, definerClause: undefined };
   const account = [cursor.next()];
   const isEnd = (word = 'SQL'): boolean => ['SQL', 'JSON', ...OBJECT_TYPES].includes(word);
   while (!isEnd(cursor.peek()?.word)) account.push(cursor.next());
   cursor.edits.push(...removal([...keyword, ...account]));
-  return account.map((token) => cursor.nameOf(token)).join('');
+  const start = keyword[0]?.start ?? 0;
+  const text = structuredClone(cursor.statement.sql.slice(start, account.at(-1)?.end));
+  return {
+    definer: account.map((token) => cursor.nameOf(token)).join(''),
+    definerClause: { start, end: start, text },
+  };
 }
 
 function unsupported(cursor: Cursor): never {

@@ -67,19 +67,27 @@ export class Batch {
   }
 
   /**
+   * The statements that insert the rows. All but the last only assign large values to variables.
+   * @param path the quoted name of the table to fill
+   */
+  *statements(path: string = this.#table.path): Generator<string> {
+    for (const [index, value] of this.#large.entries()) {
+      for (let at = 0; at < value.length; at += PIECE_BYTES) {
+        const piece = `_binary${escaped(value.slice(at, at + PIECE_BYTES))}`;
+        yield `SET @v${index} = CONCAT(${at ? `@v${index}` : "''"}, ${piece})`;
+      }
+    }
+    const names = this.#columns.map(({ name }) => quoted(name)).join();
+    yield bytesOf(`INSERT INTO ${path} (${names}) VALUES `) + this.#tuples.join();
+  }
+
+  /**
    * Inserts the batch's rows.
    * @throws Broken if MySQL rejects or changes a value
    */
   async insert(session: MigrationSession): Promise<void> {
-    for (const [index, value] of this.#large.entries()) {
-      for (let at = 0; at < value.length; at += PIECE_BYTES) {
-        const piece = `_binary${escaped(value.slice(at, at + PIECE_BYTES))}`;
-        await this.#run(session, `SET @v${index} = CONCAT(${at ? `@v${index}` : "''"}, ${piece})`);
-      }
-    }
-    const names = this.#columns.map(({ name }) => quoted(name)).join();
-    const head = bytesOf(`INSERT INTO ${this.#table.path} (${names}) VALUES `);
-    await this.#run(session, head + this.#tuples.join(), this.#enumErrors);
+    for (const sql of this.statements())
+      await this.#run(session, sql, sql.startsWith('INSERT') ? this.#enumErrors : 0);
   }
 
   async #run(session: MigrationSession, sql: string, expectedWarnings = 0): Promise<void> {

@@ -10,6 +10,7 @@ import { keyOf, type EventRecord, type ScheduledEvent } from './events.ts';
 import { planFor } from './plan.ts';
 import {
   deleteRecords,
+  isHeld,
   limitLockWaits,
   readEvents,
   readRecords,
@@ -35,14 +36,19 @@ const TRANSIENT = new Set<number>([
 /** The number of distinct errors after which one may be logged again. */
 const ERRORS_KEPT = 1000;
 
-/** Runs scheduled events on the primary and nowhere else, until the signal is aborted. */
+/**
+ * Runs scheduled events on the primary and nowhere else, until the signal is aborted.
+ * @returns a function that tells whether a restore has held them
+ */
 export function keepEventsRunning(
   { context, loop }: { readonly context: Context; readonly loop: ControlLoop },
   access: Access,
   signal: AbortSignal,
-): void {
+): () => boolean {
+  const keepers: EventKeeper[] = [];
   for (const member of context.platform.members) {
     const keeper = new EventKeeper(context, loop, member.name);
+    keepers.push(keeper);
     void pollMember(access, member, {
       signal,
       poll: (session) => keeper.reconcile(session).then(() => POLL_MS),
@@ -50,6 +56,7 @@ export function keepEventsRunning(
       isResting: () => keeper.isResting,
     });
   }
+  return () => keepers.some(({ isHolding }) => isHolding);
 }
 
 /**
@@ -74,6 +81,7 @@ class EventKeeper {
    * is skipped while it is known to be empty and no scheduled events exist.
    */
   #hasRecords = true;
+  #isHeld = false;
 
   constructor(context: Context, loop: ControlLoop, member: string) {
     this.#context = context;
@@ -84,7 +92,12 @@ class EventKeeper {
   /** Whether nothing can change without a write: this member is idle, and runs no event. */
   get isResting(): boolean {
     const { watch } = this.#context;
-    return watch.isResting(this.#member) || (watch.pace === 'resting' && !this.#hasRecords);
+    const isUnused = !this.#hasRecords && !this.#isHeld;
+    return watch.isResting(this.#member) || (watch.pace === 'resting' && isUnused);
+  }
+
+  get isHolding(): boolean {
+    return this.#isHeld && servingPrimary(this.#context.watch.known())?.name === this.#member;
   }
 
   get #mayAct(): boolean {
@@ -119,7 +132,9 @@ class EventKeeper {
     this.#hasRecords = events.length + records.length > 0;
     const { restore, lookUp, record, forget } = planFor(events, records);
     for (const { event, enabled } of restore) await this.#restore(session, event, enabled);
-    if (!isRunning && setting !== 'DISABLED' && this.#mayWrite) await startScheduler(session);
+    this.#isHeld = !isRunning && (await isHeld(session));
+    const mayStart = !isRunning && !this.#isHeld && setting !== 'DISABLED';
+    if (mayStart && this.#mayWrite) await startScheduler(session);
     if (record.length > 0 && this.#mayWrite) await writeRecords(session, record);
     await this.#lookUp(session, lookUp, records);
     if (forget.length > 0 && this.#mayWrite) await deleteRecords(session, forget);

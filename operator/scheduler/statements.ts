@@ -1,4 +1,4 @@
-import { OPERATOR_DATABASE } from '../../common/names.ts';
+import { EVENT_HOLD_TABLE, OPERATOR_DATABASE } from '../../common/names.ts';
 import { quoted } from '../../common/sql/quote.ts';
 import { errnoOf, type AdminSession } from '../mysql/session.ts';
 import type { EventName, EventRecord, ScheduledEvent } from './events.ts';
@@ -49,6 +49,16 @@ export async function readScheduler(session: AdminSession): Promise<SchedulerSta
     isOpen: Number(row?.['isOpen']) === 1,
   };
 }
+
+/** Whether a restore has held the scheduled events. */
+export const isHeld = (session: AdminSession): Promise<boolean> =>
+  session.query(`SELECT 1 FROM ${EVENT_HOLD_TABLE}`, DEADLINE_MS).then(
+    () => true,
+    (error: unknown) => {
+      if (errnoOf(error) === ER_NO_SUCH_TABLE) return false;
+      throw error;
+    },
+  );
 
 /** Starts the scheduler, unless the member has become read-only or offline in the meantime. */
 export async function startScheduler(session: AdminSession): Promise<void> {

@@ -2,6 +2,7 @@ import { seriesOf } from '../../common/mysql/series.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { BACKUP_CUT_OFF, processProblem, backupWarningsOf } from '../status/health.ts';
+import { heldEventsWarnings } from '../status/held-events.ts';
 import { keylessWarnings } from '../status/keyless-warnings.ts';
 import type { TableRow } from '../status/process.ts';
 import type { StatusView } from '../status/view.ts';
@@ -138,6 +139,9 @@ export const checkStatus = (status: StatusView): readonly Finding[] => [
   ),
   ...keylessWarnings(status.operator, status.shards).map(({ reason, remedy }) =>
     warning('tables', reason, remedy),
+  ),
+  ...heldEventsWarnings(status.operator, status.shards).map(({ reason, remedy }) =>
+    warning('events', reason, remedy),
   ),
   ...checkExpiries(status),
   ...judgeBackup(status),

@@ -1,10 +1,9 @@
 import { onEachShard } from '../../common/deployment/each-shard.ts';
 import { shardNamespace } from '../../common/deployment/shards.ts';
-import { Problem } from '../../common/errors/problem.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { attach } from './attach.ts';
-import { BACKUP_CONTAINER, backupArgv, hasBackups, podsIn } from './in-pods.ts';
+import { BACKUP_CONTAINER, backupArgv, requireBackups } from './in-pods.ts';
 import { shardsIn } from './shards.ts';
 
 const LIST_MS = 300_000;
@@ -36,14 +35,7 @@ async function runBackupCommand(
   options: Readonly<Record<string, unknown>> = {},
 ): Promise<number> {
   const kube = new Kube(namespace);
-  const pods = await podsIn(kube);
-  if (!hasBackups(pods)) {
-    throw new Problem(
-      `Backups are not configured in the namespace ${namespace}. Set backup.repository ` +
-        'in holdfast.yaml or the Helm values, and apply it (see docs/guides/backup.md).',
-      { code: 'BACKUP_NOT_CONFIGURED' },
-    );
-  }
+  const pods = await requireBackups(kube);
   const length = selected === undefined ? shardsIn(pods) : 1;
   const shards = Array.from({ length }, (_, shard) => kube.in(shardNamespace(namespace, shard)));
   const argv = backupArgv(command, options);

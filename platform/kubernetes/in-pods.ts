@@ -69,3 +69,16 @@ export function backupArgv(command: string, options: object): readonly string[] 
 
 export const hasBackups = (pods: readonly Pod[]): boolean =>
   pods.some((pod) => componentOf(pod) === WORKLOADS.backup);
+
+/** All pods of the installation. @throws Problem if it has no backup pod */
+export async function requireBackups(kube: Kube): Promise<readonly Pod[]> {
+  const pods = await podsIn(kube);
+  if (!hasBackups(pods)) {
+    throw new Problem(
+      `Backups are not configured in the namespace ${kube.namespace}. Set backup.repository ` +
+        'in holdfast.yaml or the Helm values, and apply it (see docs/guides/backup.md).',
+      { code: 'BACKUP_NOT_CONFIGURED' },
+    );
+  }
+  return pods;
+}

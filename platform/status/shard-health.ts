@@ -15,6 +15,7 @@ export function shardHealth(
   | 'members'
   | 'problems'
   | 'keylessTables'
+  | 'eventsHeld'
   | 'expiries'
   | 'volumeWarnings'
   | 'backupWarnings'
@@ -40,6 +41,7 @@ export function shardHealth(
     })),
     problems: problems.filter((problem) => typeof problem === 'string'),
     ...(keylessTables.length > 0 && { keylessTables }),
+    ...(operator?.eventsHeld && { eventsHeld: true }),
     ...(expiries.length > 0 && { expiries }),
     ...(volumeWarnings.length > 0 && { volumeWarnings }),
     ...(backupWarnings.length > 0 && { backupWarnings }),

@@ -12,6 +12,7 @@ import { describeOperation } from '../../maintenance/record.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
 import { BACKUP_CUT_OFF, healthProblems, processProblem, backupWarningsOf } from './health.ts';
+import { heldEventsWarnings } from './held-events.ts';
 import { lastFailoverLines } from './history.ts';
 import { keylessWarnings } from './keyless-warnings.ts';
 import type { TableRow } from './process.ts';
@@ -55,6 +56,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
       ...(status.warnings ?? []),
       ...volumeWarnings(operator, status.shards),
       ...keylessWarnings(operator, status.shards),
+      ...heldEventsWarnings(operator, status.shards),
     ].map(({ reason, remedy }) => styleText('yellow', `Warning: ${reason} ${remedy}`)),
     processLines(processes, operator),
     members,

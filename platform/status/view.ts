@@ -45,6 +45,8 @@ export interface ShardView {
   readonly problems: readonly string[];
   /** The shard's large tables without a primary key. Undefined if there are none. */
   readonly keylessTables?: readonly KeylessTable[];
+  /** Set while a restore holds the shard's scheduled events. */
+  readonly eventsHeld?: true;
   /** The shard's certificates and passwords that expire soon, or have. Undefined if there are none. */
   readonly expiries?: readonly ExpiryView[];
   /** The shard's members that are low on disk space. Undefined if there are none. */

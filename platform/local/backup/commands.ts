@@ -1,6 +1,6 @@
 import { changes as changesIn } from '../../../backup/commands/changes.ts';
 import { list as listIn, listEntry } from '../../../backup/commands/list.ts';
-import { copyNow } from '../../../backup/commands/now.ts';
+import { copyNow, requestUpload } from '../../../backup/commands/now.ts';
 import { remove as removeFrom, type RemoveOptions } from '../../../backup/commands/remove.ts';
 import { repair as repairOne } from '../../../backup/commands/repair.ts';
 import type { Repository } from '../../../backup/repository/repository.ts';
@@ -35,6 +35,13 @@ export async function now(scope: Scope): Promise<number> {
   return await onEachShard(directoriesIn(scope), async (data) =>
     copyNow(await backupPort(data), readSecrets(pathsIn(data).secrets).mysql.replication),
   );
+}
+
+/** Has the stack's backup process upload what it has, if it runs. */
+export async function uploadLatest(data: string): Promise<void> {
+  const port = await backupPort(data).catch(() => undefined);
+  if (port !== undefined)
+    await requestUpload(port, readSecrets(pathsIn(data).secrets).mysql.replication);
 }
 
 async function backupPort(data: string): Promise<number> {

@@ -2,14 +2,16 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Archive } from '../../../backup/binlogs/archive.ts';
 import { endLeftMysqld } from '../../../backup/private-mysqld.ts';
-import { type Target, stateBefore } from '../../../backup/repository/catalog.ts';
+import { targetOf } from '../../../backup/repository/catalog.ts';
 import { Lineage } from '../../../backup/repository/lineage.ts';
+import { type EventsMode, HELD_EVENTS_NOTE } from '../../../backup/restore/held-events.ts';
 import {
   type PlannedRestore,
   announcement,
   carryOut,
   findRestore,
 } from '../../../backup/restore/restore.ts';
+import { settingsReport } from '../../../backup/restore/settings-report.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { EXIT, print, UsageError } from '../../../common/terminal/command.ts';
@@ -17,8 +19,10 @@ import { progressDisplay } from '../../../common/terminal/display.ts';
 import { type MemberDirectory, memberDirectory } from '../../../servers/mysql/files.ts';
 import { findMysql } from '../programs/programs.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
+import { loadLocalConfig } from '../stack/config.ts';
 import { backupPassword, openDataDirectory, readSecrets } from '../stack/data-directory.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
+import { uploadLatest } from './commands.ts';
 import { destinationAt } from './destination.ts';
 import { openRepository } from './repository.ts';
 import {
@@ -29,6 +33,7 @@ import {
   refuseGtid,
   shardProblem,
 } from './restore-shards.ts';
+import { changedSettings } from './settings-file.ts';
 
 interface Options {
   readonly data: string;
@@ -41,6 +46,7 @@ interface Options {
    * repository's location and password.
    */
   readonly of: string;
+  readonly events?: EventsMode;
 }
 
 /** The member into which the backup is restored. */
@@ -50,29 +56,43 @@ const FIRST = numbered('mysql')[0]?.name ?? '';
 interface Job extends ShardSource {
   /** The new data directory, under its temporary name. */
   readonly partial: string;
+  readonly events: EventsMode | undefined;
+  /** Collects what to print at the end. */
+  readonly notes: string[];
   readonly signal: AbortSignal;
 }
 
 /** `holdfast restore`: restores the backups of all shards into a new data directory. */
 export async function restore(options: Options): Promise<number> {
-  const { data, of, cluster } = options;
+  const { data, of, cluster, events } = options;
   const { partial, publish } = destinationAt(data);
   const target = targetOf(options);
   refuseGtid(target, storedShards(of));
   const repositories = await openRepository(of);
   const clusters = cluster?.split(',').map((id) => id.trim()) ?? [];
+  await uploadLatest(of);
+  const notes: string[] = [];
   const first = await findRestore(repositories.repository, target, clusters[0]);
   if (cluster === undefined) await refuseFork(first, of);
   try {
     for (let shard = 0; shard < storedShards(partial); shard += 1)
       endLeftMysqld(memberOf(shardDirectory(partial, shard)));
     rmSync(partial, { recursive: true, force: true });
-    await restoreShards(first, { repositories, target, clusters, partial, signal: interruption() });
+    await restoreShards(first, {
+      repositories,
+      target,
+      clusters,
+      partial,
+      events,
+      notes,
+      signal: interruption(),
+    });
   } catch (error) {
     rmSync(partial, { recursive: true, force: true });
     throw error;
   }
   publish();
+  for (const line of notes) print(line);
   print(`Start the restored installation with: npx holdfast start --data ${data}`);
   print(
     'If another installation is running, use other ports: PORT=8100 ' +
@@ -120,7 +140,7 @@ async function restoreShards(first: PlannedRestore, job: Job): Promise<void> {
 async function restoreShard(
   shard: number,
   planned: PlannedRestore,
-  { partial, repositories, signal }: Job,
+  { partial, repositories, events, notes, signal }: Job,
 ): Promise<number | undefined> {
   for (const line of announcement(planned)) print(line);
   const dataDir = shardDirectory(partial, shard);
@@ -138,6 +158,13 @@ async function restoreShard(
       mysqld,
       member: { name: FIRST, directory: memberOf(dataDir) },
       passwords: readSecrets(secrets).mysql,
+      events,
+      onRestored: (at, holdsEvents) => {
+        const present = changedSettings(loadLocalConfig());
+        if (shard === 0)
+          notes.push(...settingsReport(planned.archived.catalog, at, present, 'local'));
+        if (holdsEvents && !notes.includes(HELD_EVENTS_NOTE)) notes.push(HELD_EVENTS_NOTE);
+      },
       inspect: async (server) => {
         announced = await announcedShards(server, shard);
       },
@@ -166,12 +193,4 @@ async function refuseFork({ repository, archived }: PlannedRestore, of: string):
       `later part has its data. To restore from them anyway, add --cluster ${cluster}. For the data of ` +
       `${of}, also give --at with a time before one was copied from the other.`,
   );
-}
-
-function targetOf({ at, before }: Options): Target {
-  if (at !== undefined && before !== undefined) {
-    throw new UsageError('Specify either --at or --before, not both.');
-  }
-  if (at !== undefined) return { at };
-  return before === undefined ? 'newest' : stateBefore(before);
 }

@@ -12,6 +12,7 @@ import { switchoverCommand } from '../../../maintenance/switchover.ts';
 import type { FollowerSupervisor } from '../../../migrate/process/supervisor.ts';
 import type { ProcessKind } from '../../status/process.ts';
 import type { StackStatus } from '../../status/view.ts';
+import { recordSettings } from '../backup/settings-file.ts';
 import { sendToOperator } from '../commands/running.ts';
 import { createAtReload } from '../databases/declared.ts';
 import { followCertificate } from '../edge.ts';
@@ -166,6 +167,7 @@ export class Stack {
   start(parts: StackDependencies): void {
     this.#parts = parts;
     storeCounts(parts.config, this.dataDir);
+    recordSettings(this.dataDir, parts.config);
     if (!parts.config.settings.databaseOnly) this.#prepareApi(parts);
     for (const spec of stackSpecs(parts)) this.#supervisor?.start(spec);
     const setups = Object.entries(setupLaunches(parts)).map(([what, launch]) =>
@@ -297,6 +299,7 @@ export class Stack {
     // scaling cannot.
     const isScaled = await this.#scaleTo(parts.config, report);
     const count = (await this.#rollOut(parts, report)) + (await this.#shards.reload(parts, report));
+    recordSettings(this.dataDir, parts.config);
     const isGrown = shards > 1 && !hasJoined(shardDirectory(this.dataDir, shards - 1));
     if (isGrown) await this.growShards(report);
     await createAtReload(this.host, report);

@@ -50,7 +50,11 @@ async function sysbench(
  * Creates or replaces sysbench's tables.
  * @param options by default, there is one table with 10,000 rows
  */
-export async function resetTable(testBed: TestBed, login: Login, options: readonly string[] = []): Promise<void> {
+export async function resetTable(
+  testBed: TestBed,
+  login: Login,
+  options: readonly string[] = [],
+): Promise<void> {
   for (const command of ['cleanup', 'prepare'])
     await sysbench(testBed, login, ['oltp_read_write', ...options, command]);
 }

@@ -18,6 +18,7 @@ import {
   SYNC_PROXY_NODE_OPTIONS,
   SYNC_PROXY_PROGRAM,
 } from '../../../../servers/sync-proxy/launch.ts';
+import { settingsFileIn } from '../../backup/settings-file.ts';
 import { accessVariables, certificateDirectory } from '../../edge.ts';
 import { gatewayAddress, gatewayMetricsEndpoints, interruptGateway } from '../../gateway.ts';
 import { configureGateway, writeVariables } from '../../gateway/settings.ts';
@@ -191,6 +192,8 @@ export function backupSpec(parts: StackDependencies): ProcessSpec {
     BACKUP_REPOSITORY: backupRepository,
     BACKUP_PASSWORD: backupPassword,
     BACKUP_UPLOAD_SECONDS: String(config.settings.backup.uploadSeconds),
+    BACKUP_CLONE_MIB_PER_SECOND: String(config.settings.backup.cloneMiBPerSecond),
+    BACKUP_SETTINGS_FILE: settingsFileIn(dataDir),
     BACKUP_FOLDER: pathsIn(dataDir).backup,
     ...(parts.upgrade && { [MYSQL_PROGRAMS]: JSON.stringify(mysqlOf(parts)) }),
   };

@@ -1,0 +1,209 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ROOT } from '../../common/paths.ts';
+import { hasEnded } from '../../harness/cli.ts';
+import { waitFor } from '../../harness/wait.ts';
+import { slowTest } from '../../testing/tiers.ts';
+import { startInstallation } from './testing/installation.ts';
+
+const LIMIT = { timeout: 900_000 };
+const { stack, app, login, gtidOf, end } = await startInstallation();
+after(end);
+
+await app.query(`CREATE TABLE customer (id INT PRIMARY KEY AUTO_INCREMENT, name TEXT, score FLOAT,
+    CONSTRAINT named CHECK (name <> ''));
+  CREATE TABLE sale (id INT PRIMARY KEY, customer INT, FOREIGN KEY (customer) REFERENCES customer (id) ON DELETE CASCADE);
+  CREATE TABLE visit (id INT PRIMARY KEY);
+  INSERT INTO customer VALUES (1, 'Zoë', 16777215), (2, 'it''s', 0.1), (3, 'c', NULL);
+  INSERT INTO sale VALUES (1, 1), (2, 2)`);
+await app.query('CREATE TRIGGER b_first BEFORE INSERT ON customer FOR EACH ROW SET NEW.score = 1');
+await app.query(
+  'CREATE TRIGGER a_second BEFORE INSERT ON customer FOR EACH ROW SET NEW.score = NEW.score * 5',
+);
+
+const TRIGGERS = `SELECT trigger_name, event_object_table, action_order, definer
+  FROM information_schema.triggers WHERE trigger_schema = 'shop' ORDER BY 3`;
+const stateOfCustomer = async () => [
+  ...(await stack.query('SHOW CREATE TABLE shop.customer')),
+  ...(await stack.query('CHECKSUM TABLE shop.customer')),
+  ...(await stack.query(TRIGGERS)),
+];
+const original = await stateOfCustomer();
+const DROP = 'SET foreign_key_checks = 0; DROP TABLE customer; SET foreign_key_checks = 1';
+await app.query(DROP);
+const mistake = await gtidOf('DROP TABLE `customer`');
+const RESTORE = ['restore', 'table', 'shop.customer', '--before', mistake];
+
+const leftovers = async () => [
+  ...(await stack.query("SHOW DATABASES LIKE 'holdfast\\_import%'")),
+  ...(await stack.query("SHOW TABLES FROM shop LIKE 'holdfast%'")),
+  ...(await stack.query("SELECT user FROM mysql.user WHERE user REGEXP 'import|definer'")),
+  ...readdirSync(join(stack.dataDir, 'backup')).filter((name) => /^r\d+$/.test(name)),
+];
+
+test('a dropped parent table returns under load, and later writes stay', async () => {
+  const writer = await stack.logIn(login);
+  const load = { isOver: false, count: 0 };
+  const writing = (async () => {
+    for (; !load.isOver; await sleep(50))
+      await writer.query('INSERT INTO visit VALUES (?); SELECT COUNT(*) FROM sale', [++load.count]);
+  })();
+  const output = await stack.output(...RESTORE).finally(() => (load.isOver = true));
+  await writing;
+  assert.match(output, /^Restored 1 table, 2 triggers into shop: 3 rows/m);
+  assert.deepEqual(await stateOfCustomer(), original);
+  assert.deepEqual(await leftovers(), []);
+
+  await assert.rejects(app.query('INSERT INTO sale VALUES (3, 99)'), { errno: 1452 });
+  await app.query("INSERT INTO customer (name) VALUES ('new'); DELETE FROM customer WHERE id = 2");
+  await stack.assertEverywhere('SELECT id, score FROM shop.customer WHERE id > 3', ['4 5']);
+  await stack.assertEverywhere('SELECT id FROM shop.sale', ['1']);
+  await stack.assertEverywhere('SELECT COUNT(*) FROM shop.visit', [String(load.count)]);
+  assert.match((await stack.run(...RESTORE)).stderr, /shop.customer already exists.* --as/s);
+});
+
+slowTest(
+  'a copy has no foreign keys or triggers, and a restored child reports its orphans',
+  LIMIT,
+  async () => {
+    await app.query(
+      `${DROP.replace('TABLE', 'TABLE IF EXISTS')}; INSERT IGNORE INTO visit VALUES (0)`,
+    );
+    await stack.output(...RESTORE);
+    await stack.output(...RESTORE, '--as', 'customer_old');
+    await stack.output(
+      'restore',
+      'table',
+      'shop.sale',
+      '--before',
+      mistake,
+      '--as',
+      'shop.`sale.old`',
+    );
+    await app.query('DELETE FROM customer WHERE id = 1; DROP TABLE sale');
+    assert.deepEqual(await stack.query('SELECT * FROM shop.`sale.old`'), ['1 1', '2 2']);
+    assert.deepEqual(await stack.query('SELECT COUNT(*) FROM shop.customer_old'), ['3']);
+    assert.deepEqual(await stack.query(TRIGGERS), original.slice(2));
+    assert.match(
+      await stack.output('restore', 'table', 'shop.sale', '--before', mistake),
+      /rows lack their parent rows.*: sale_ibfk_1 of shop.sale$/m,
+    );
+    const { stderr } = await stack.run('restore', 'table', 'shop.none', '--before', mistake);
+    assert.match(stderr, /The table shop.none did not exist at that point/);
+    assert.doesNotMatch(
+      await stack.output('backup', 'changes', '--from', '2020-01-01T00:00:00Z'),
+      /holdfast_/,
+    );
+  },
+);
+
+/** Progress lines, and then the statements on the primary. */
+const STEPS = [
+  /downloading the full backup/,
+  /starting MySQL|applying binary logs|reading customer/,
+  /^CREATE USER .*holdfast_definer/,
+  /^CREATE TABLE/,
+  /^COMMIT/,
+  /^RENAME TABLE .* TO .*holdfast_import/,
+  /^CREATE DEFINER.*b_first/,
+  /^CREATE DEFINER.*a_second/,
+  /^RENAME TABLE .* TO `shop`.`customer`/,
+  /^DROP DATABASE/,
+  /^DROP USER/,
+];
+
+slowTest(
+  'after kill -9 at any step, the table is absent or complete, and a repeat finishes',
+  LIMIT,
+  async (t) => {
+    using root = await stack.connect();
+    const running =
+      "SELECT info FROM information_schema.processlist WHERE user REGEXP '^root|import|definer'";
+    const outcomes = new Set();
+    for (const step of STEPS) {
+      await app.query(DROP.replace('TABLE', 'TABLE IF EXISTS'));
+      // Each commit then takes long enough to be seen.
+      await root.query('SET GLOBAL binlog_group_commit_sync_delay = 100000');
+      const cli = stack.holdfast(...RESTORE);
+      const isReached = async () => {
+        const [rows] = await root.query(running);
+        return (
+          step.test(cli.output()) || rows.some(([info]) => step.test(info ?? '')) || hasEnded(cli)
+        );
+      };
+      await waitFor(String(step), isReached, 120_000, 10);
+      assert.ok(cli.child.kill('SIGKILL'), `the restore ended before ${step}: ${cli.output()}`);
+      await cli.ended;
+      await root.query('SET GLOBAL binlog_group_commit_sync_delay = 0');
+      await waitFor(
+        'the import lock',
+        async () => (await stack.query("SELECT IS_FREE_LOCK('holdfast.import')"))[0] === '1',
+      );
+      await sleep(500);
+      const isThere = (await stack.query("SHOW TABLES FROM shop LIKE 'customer'")).length > 0;
+      t.diagnostic(`${step}: ${isThere ? 'complete' : 'absent'}`);
+      outcomes.add(isThere);
+      if (isThere) assert.deepEqual(await stateOfCustomer(), original, String(step));
+      const { code, stderr } = await stack.run(...RESTORE);
+      if (isThere) assert.match(stderr, /it is complete/);
+      else assert.equal(code, 0, stderr);
+      assert.deepEqual(await stateOfCustomer(), original, String(step));
+      assert.deepEqual(await leftovers(), [], String(step));
+    }
+    assert.equal(outcomes.size, 2);
+  },
+);
+
+slowTest(
+  'a database with every kind of value and object returns exactly, also as a copy',
+  LIMIT,
+  async () => {
+    using root = await stack.logIn({
+      socketPath: stack.socketOf(await stack.primary()),
+      user: 'root',
+      password: stack.passwords.root,
+      multipleStatements: true,
+    });
+    const everything = readFileSync(join(ROOT, 'migrate/copy/testing/everything.sql'), 'utf8');
+    await root.query(`SET ROLE ALL; CREATE DATABASE every; USE every;
+    CREATE TABLE large (a LONGBLOB); INSERT INTO large VALUES (REPEAT(RANDOM_BYTES(1000), 9000)); ${everything}`);
+    const stateOf = async (database: string) => {
+      const tables = await stack.query(`SELECT CONCAT('\`', REPLACE(table_name, '\`', '\`\`'), '\`')
+      FROM information_schema.tables WHERE table_schema = '${database}' AND engine IS NOT NULL ORDER BY 1`);
+      const sums = await stack.query(
+        `CHECKSUM TABLE ${tables.map((name) => `${database}.${name}`).join()}`,
+      );
+      return sums.map((line) => line.slice(database.length));
+    };
+    const OBJECTS = `SELECT table_name, definer, view_definition FROM information_schema.views WHERE table_schema = 'every'
+    UNION ALL SELECT routine_name, definer, CONCAT(sql_mode, routine_definition) FROM information_schema.routines WHERE routine_schema = 'every'
+    UNION ALL SELECT trigger_name, definer, action_order FROM information_schema.triggers WHERE trigger_schema = 'every' ORDER BY 1`;
+    const [rows, objects] = [await stateOf('every'), await stack.query(OBJECTS)];
+    await stack.query('DROP DATABASE every');
+    const restore = [
+      'restore',
+      'database',
+      'every',
+      '--before',
+      await gtidOf('DROP DATABASE every'),
+    ];
+    assert.match(await stack.output(...restore), /Restored as disabled.*nightly/);
+    assert.deepEqual([await stateOf('every'), await stack.query(OBJECTS)], [rows, objects]);
+    assert.deepEqual(
+      await stack.query(
+        "SELECT event_name, status FROM information_schema.events WHERE event_schema = 'every' ORDER BY 1",
+      ),
+      ['nightly DISABLED'],
+    );
+    await stack.output(...restore, '--as', 'every_copy');
+    assert.deepEqual(await stateOf('every_copy'), rows);
+
+    await stack.query('DROP TABLE every.docs');
+    await stack.query('DELETE FROM every.times');
+    assert.match(await stack.output(...restore), /Left as they are.*\n[^]*Restored 1 table/);
+    assert.deepEqual(await stack.query('SELECT COUNT(*) FROM every.times'), ['0']);
+  },
+);

@@ -1,0 +1,38 @@
+import {
+  type Edit,
+  edited,
+  findWords,
+  splitList,
+  type Token,
+  tokenize,
+} from '../../common/sql/dump-tokens.ts';
+import { bytesOf } from '../../common/sql/latin1.ts';
+import { quoted } from '../../common/sql/quote.ts';
+
+const span = (tokens: readonly Token[], text = ''): Edit => ({
+  start: tokens[0]?.start ?? 0,
+  end: tokens.at(-1)?.end ?? 0,
+  text,
+});
+
+/**
+ * Adapts a table's definition for a copy. A foreign key to a live table would make the copy block or
+ * follow the application's deletes, so those are removed.
+ * @param sql the output of SHOW CREATE TABLE, as latin1
+ * @param name the new name of a single table; undefined if its whole database is copied
+ */
+export function definitionOfCopy(sql: string, name: string | undefined): string {
+  const tokens = [...tokenize(sql, { hasEscapes: true, hasAnsiQuotes: false })];
+  const closing = tokens.findIndex(({ word, depth }) => word === ')' && depth === 0);
+  const edits = splitList(tokens.slice(4, closing), 1).flatMap((item): readonly Edit[] => {
+    const [first] = item;
+    if (first?.word !== 'CONSTRAINT') return [];
+    // The names of CHECK constraints must be unique in a database, so MySQL generates new ones.
+    if (item[2]?.word === 'CHECK') return name === undefined ? [] : [span(item.slice(0, 2))];
+    const isInOtherDatabase = item[findWords(item, 'REFERENCES') + 2]?.word === '.';
+    const comma = tokens[tokens.indexOf(first) - 1] ?? first;
+    return name !== undefined || isInOtherDatabase ? [span([comma, ...item])] : [];
+  });
+  const renaming = name === undefined ? [] : [span(tokens.slice(2, 3), bytesOf(quoted(name)))];
+  return edited(sql, [...edits, ...renaming]);
+}

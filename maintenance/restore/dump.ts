@@ -1,0 +1,119 @@
+import { randomUUID } from 'node:crypto';
+import { Problem } from '../../common/errors/problem.ts';
+import { storedName } from '../../common/mysql/stored-names.ts';
+import { bytesOf } from '../../common/sql/latin1.ts';
+import { literal, quoted } from '../../common/sql/quote.ts';
+import { printable } from '../../common/terminal/printable.ts';
+import { droppedDefaults } from '../../migrate/copy/dropped-defaults.ts';
+import { readDatabases, readObjects, type SchemaObject } from '../../migrate/copy/objects.ts';
+import { batchesOf } from '../../migrate/copy/rows.ts';
+import type { MigrationSession } from '../../migrate/session.ts';
+import { READ_SETTINGS } from '../../migrate/snapshot/snapshot.ts';
+import { definitionOfCopy } from './copy-definition.ts';
+import type { ExportRequest } from './request.ts';
+
+/*
+ * Writes a dump for import/. It reads rows as an online migration does, because mysqldump rounds
+ * FLOAT values and loses the types inside JSON documents. All text is latin1, one character per byte.
+ */
+
+/** An import refuses a dump that has this header and lacks the footer. */
+const HEADER = `SET @old_sql_mode = @@sql_mode;
+SET NAMES utf8mb4;
+SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', time_zone = '+00:00', foreign_key_checks = 0;
+SET explicit_defaults_for_timestamp = ON, sql_generate_invisible_primary_key = OFF;
+`;
+const FOOTER = 'SET sql_mode = @old_sql_mode;\n';
+
+const notFound = (what: string): Problem =>
+  new Problem(
+    `The ${printable(what)} did not exist at that point. Check its name, and find its DROP ` +
+      'statement with npx holdfast backup changes.',
+    { code: 'BACKUP_NOT_FOUND' },
+  );
+
+/** Reads the definitions that the request asks for, without those that the destination has. */
+async function select(
+  reader: MigrationSession,
+  { database, table, isCopy, existing }: ExportRequest,
+): Promise<readonly SchemaObject[]> {
+  const all = await readObjects(reader, [database], 'SYSTEM', {
+    onProgress: () => undefined,
+    // A view can be invalid, in which case MySQL cannot create it again either.
+    onError: (type, _path, error) => {
+      if (table === undefined && type !== 'VIEW') throw error;
+    },
+  });
+  const triggers = await reader.query<{ name: string; owner: string }>(
+    `SELECT TRIGGER_NAME AS name, EVENT_OBJECT_TABLE AS owner FROM information_schema.TRIGGERS
+      WHERE TRIGGER_SCHEMA = ${literal(database)}`,
+  );
+  const owners = new Map(triggers.map(({ name, owner }) => [name, owner]));
+  const kept = new Set(existing);
+  const isWanted = (name: string): boolean =>
+    table === undefined ? !kept.has(`TABLE ${name}`) : name === table;
+  return all.filter(({ type, name }) => {
+    if (type === 'TABLE') return isWanted(name);
+    if (type === 'TRIGGER') return isWanted(owners.get(name) ?? '') && !(isCopy && table);
+    return table === undefined && !kept.has(`${type} ${name}`);
+  });
+}
+
+async function* tableText(
+  reader: MigrationSession,
+  table: SchemaObject,
+  { isCopy, newTable }: ExportRequest,
+  report: (text: string) => void,
+): AsyncGenerator<string> {
+  const sql = isCopy ? definitionOfCopy(table.sql, newTable) : table.sql;
+  for (const statement of [sql, droppedDefaults(sql) ?? []].flat()) yield `${statement};\n`;
+  let rows = 0;
+  for await (const batch of await batchesOf(reader, { ...table, estimatedBytes: 0 })) {
+    for (const statement of batch.statements(quoted(newTable ?? table.name)))
+      yield `${statement};\n`;
+    rows += batch.rows;
+    report(`reading ${table.name}: ${rows.toLocaleString('en-US')} rows`);
+  }
+}
+
+/** An import evaluates only plain strings in these settings. */
+const plain = (setting: string): string =>
+  setting.replace(
+    /_utf8mb4 x'(\w*)'/,
+    (_, hex: string) => `'${Buffer.from(hex, 'hex').toString()}'`,
+  );
+
+function objectText({ sql, settings }: SchemaObject): string {
+  const delimiter = `$${randomUUID().slice(0, 8)}$`;
+  const assignments = settings.filter((one) => !one.startsWith('timestamp')).map(plain);
+  const mode = assignments.some((one) => one.startsWith('sql_mode')) ? [] : ["sql_mode = ''"];
+  return `SET ${[...mode, ...assignments].join(', ')};
+DELIMITER ${delimiter}\n${sql}\n${delimiter}\nDELIMITER ;\n`;
+}
+
+/**
+ * Yields the dump of a table or a database. Its events are disabled.
+ * @throws Problem if the server has no such table or database
+ */
+export async function* dumpText(
+  reader: MigrationSession,
+  given: ExportRequest,
+  report: (text: string) => void,
+): AsyncGenerator<string> {
+  await reader.query(READ_SETTINGS);
+  await reader.query('START TRANSACTION');
+  const isLowerCase = (await reader.value('SELECT @@lower_case_table_names')) === '1';
+  const request = { ...given, table: given.table && storedName(given.table, isLowerCase) };
+  const [database] = await readDatabases(reader, [request.database]);
+  if (database === undefined) throw notFound(`database ${request.database}`);
+  const objects = await select(reader, request);
+  if (request.table !== undefined && objects.length === 0)
+    throw notFound(`table ${request.database}.${request.table}`);
+  const name = bytesOf(quoted(database.name));
+  yield `${HEADER}CREATE DATABASE IF NOT EXISTS ${name} COLLATE ${database.collation};\nUSE ${name};\n`;
+  for (const object of objects) {
+    if (object.type === 'TABLE') yield* tableText(reader, object, request, report);
+    else yield objectText(object);
+  }
+  yield FOOTER;
+}
