@@ -17,7 +17,7 @@ export const FOLLOW_DATABASE = 'holdfast_follow';
 /** The table with the epoch row, which identifies the current primary. */
 export const EPOCH_TABLE = `${OPERATOR_DATABASE}.epoch`;
 
-/** A restore creates this empty table to keep scheduled events from running until it is dropped. */
+/** Scheduled events do not run while this table has a row, which a restore inserts. */
 export const EVENT_HOLD_TABLE = `${OPERATOR_DATABASE}.scheduled_events_held`;
 
 /** The location of the epoch table in release 0.1.0. See operator/mysql/epoch-row.ts. */

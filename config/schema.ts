@@ -177,7 +177,7 @@ const backup = section({
     platform: 'local',
     secret: true,
   }),
-  uploadSeconds: integer(15, [1, 3600], {
+  uploadSeconds: integer(30, [1, 3600], {
     description:
       'Interval between uploads of the binary log, seconds. For a directory, the default is 5.',
     variable: 'BACKUP_UPLOAD_SECONDS',

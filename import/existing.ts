@@ -97,6 +97,8 @@ export async function checkCollisions(
       .map((name) => [target, name] as const),
   );
   const objects = databases.flatMap((database) => collidingObjects(database, existing));
+  if (plan.isRestore)
+    refuseCollisions(tables.map(([database, name]) => `table ${database}.${name}`));
   const withRows = await root<string>(
     ...tables
       .filter((table) => !isBookkeeping(...table))

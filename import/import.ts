@@ -30,8 +30,6 @@ export interface ImportOptions {
   readonly cluster: Cluster;
   /** Whether to overwrite existing stored objects and nonempty tables. */
   readonly replace: boolean;
-  /** Whether a repetition skips what exists, and so needs no `--replace`. */
-  readonly isRestore?: boolean;
   readonly progress: Progress;
   /**
    * Cancels the import, unless it has begun to move the loaded tables into their target databases.
@@ -99,6 +97,7 @@ export class Import {
     this.#publisher ??= await this.#stage(connected, existing);
     const targets = [...plan.databases.values()].map(({ target }) => target);
     progress.done('Publishing', targets.join(', '));
+    if (plan.keepsDefiners) await this.#workspace.allowAnyDefiner(root);
     using definer = await connected.openDefiner();
     await this.#publisher.publish(definer);
     await this.#workspace.grantToAdministrator(root);
@@ -142,7 +141,7 @@ export class Import {
   #outcome(): string {
     return this.#publisher?.hasBegun === true
       ? 'The import is incomplete: its tables may be in place, but triggers, views, routines ' +
-          `or events may be missing. Run it again${this.#options.isRestore ? '' : ' with --replace'}.`
+          `or events may be missing. Run it again${this.#options.plan.isRestore ? '' : ' with --replace'}.`
       : 'Nothing was imported, and no existing data was changed. A retry is safe.';
   }
 }

@@ -20,6 +20,7 @@ import type { Workspace } from './workspace.ts';
 const TRANSACTION_BYTES = 512 * 1024;
 
 const ER_WRONG_AUTO_KEY = 1075;
+const ER_WARN_ALLOWED_PACKET_OVERFLOWED = 1301;
 const ER_WRONG_OBJECT = 1347;
 /** MySQL error codes for a variable that is unknown, global or read-only, or needs a privilege. */
 const NOT_SETTABLE = new Set([1193, 1227, 1229, 1238, 1621]);
@@ -154,7 +155,8 @@ export class Loader {
       case 'drop database':
         return;
       case 'alter database':
-        if (step.options !== '')
+        // In a restore, it only tells the collation under which the next object was created.
+        if (step.options !== '' && !this.#workspace.plan.isRestore)
           await this.#session.query(
             `ALTER DATABASE ${this.#workspace.staging(step.database)} ${step.options}`,
           );
@@ -180,10 +182,13 @@ export class Loader {
 
   async #query(cursor: Cursor, sql: string): Promise<void> {
     await this.#use(cursor.database);
-    await this.#session.execute(
+    const { warningStatus = 0 } = await this.#session.execute(
       edited(sql, queryEdits(cursor, sql, this.#workspace)),
       cursor.settings,
     );
+    const warnings = warningStatus > 0 ? await this.#session.query('SHOW WARNINGS') : [];
+    if (warnings.some(([, code]) => Number(code) === ER_WARN_ALLOWED_PACKET_OVERFLOWED))
+      cursor.refuse('builds a value larger than max_allowed_packet. Raise that in mysql.config');
     await this.#commitAfter(sql);
   }
 

@@ -69,6 +69,8 @@ export interface DatabasePlan {
   options: string;
   /** Whether `options` also applies when the database already exists. */
   isRecreated: boolean;
+  /** The collation of the dump's last ALTER DATABASE so far. */
+  collation?: string | undefined;
   /**
    * Triggers that fire during the load, because the dump creates the trigger before it inserts into
    * the trigger's table.
@@ -93,6 +95,11 @@ export class Plan {
   hasQueries = false;
   /** Whether stored objects keep their DEFINER, which is safe only for the cluster's own backups. */
   keepsDefiners = false;
+  /**
+   * Whether the dump is from the cluster's backups. It then replaces nothing, not even an empty table,
+   * and an invalid view is skipped, because nobody can correct it there.
+   */
+  isRestore = false;
   readonly notes = new Notes();
   /** The database to use if the dump does not name one. */
   readonly fallback: string;
@@ -152,6 +159,7 @@ export interface CheckOptions {
   readonly database: string | undefined;
   readonly lowerCaseNames?: boolean;
   readonly keepsDefiners?: boolean;
+  readonly isRestore?: boolean;
   readonly onProgress: () => void;
 }
 
@@ -163,6 +171,7 @@ export async function check(file: DumpFile, options: CheckOptions): Promise<Plan
   if (options.database !== undefined) checkName(options.database);
   const plan = new Plan(options.database ?? DATABASE, options.lowerCaseNames);
   plan.keepsDefiners = options.keepsDefiners === true;
+  plan.isRestore = options.isRestore === true;
   const reader = new StepReader(file, plan.fallback, plan.lowerCaseNames);
   for await (const step of reader.steps()) {
     record(plan, step);
@@ -261,7 +270,8 @@ function recordDatabase(
     if (kind === 'alter database') return;
     created.options = options;
     created.isRecreated = plan.drops(database, 'DATABASE') || (!isConditional && options !== '');
-  }
+  } else if (kind === 'alter database')
+    found.collation = /COLLATE (?:= )?(\w+)/i.exec(options)?.[1];
 }
 
 function recordDrop(plan: Plan, type: string, { database, name }: Named): void {
@@ -289,7 +299,9 @@ function recordObject(plan: Plan, step: ObjectStep): void {
       `creates a view outside the current database. Write its tables as ${cursor.database}.TABLE`,
     );
   const definerClause = plan.keepsDefiners ? step.definerClause : undefined;
-  objects.set(`${type} ${name}`, { ...object, definerClause });
+  const collation =
+    plan.isRestore && type !== 'VIEW' ? plan.database(database).collation : undefined;
+  objects.set(`${type} ${name}`, { ...object, definerClause, collation });
   if (step.definer !== undefined && !plan.keepsDefiners)
     plan.notes.add('Replaced the DEFINER', step.definer);
 }

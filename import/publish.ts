@@ -1,12 +1,15 @@
-import { edited } from '../common/sql/dump-tokens.ts';
+import { type Edit, edited } from '../common/sql/dump-tokens.ts';
 import { literal, qualified, quoted } from '../common/sql/quote.ts';
 import { onTable, requalified, type StoredObject } from './dump/objects.ts';
-import { Refusal } from './errors.ts';
+import { Refusal, SqlError } from './errors.ts';
 import { isBookkeeping, refuseCollisions } from './existing.ts';
 import { isReplaceable } from './plan.ts';
 import { databaseOf } from './rehearse.ts';
 import type { DumpSession } from './session.ts';
 import type { Workspace } from './workspace.ts';
+
+/** MySQL's errors for an existing view, routine, trigger or event. */
+const ALREADY_EXISTS = new Set([1050, 1304, 1359, 1537]);
 
 /** A table that is not in its place yet. */
 interface Move {
@@ -51,6 +54,10 @@ export class Publisher {
     await this.#checkStaged(session, moves);
     await this.#createDatabases(session);
     const isReplacing = moves.some(({ replaced }) => replaced !== undefined);
+    if (this.#workspace.plan.isRestore)
+      refuseCollisions(
+        moves.flatMap(({ replaced, target, name }) => (replaced ? `table ${target}.${name}` : [])),
+      );
     if (isReplacing) await this.#lock(session, moves);
     this.hasBegun ||= isReplacing;
     await this.#dropTriggers(session, moves);
@@ -218,15 +225,36 @@ export class Publisher {
 
   async #create(session: DumpSession, object: StoredObject): Promise<void> {
     await session.use(this.#workspace.plan.database(object.database).target);
-    await session.query(`DROP ${object.type} IF EXISTS ${quoted(object.name)}`);
-    await this.#define(session, object);
+    const { isRestore } = this.#workspace.plan;
+    if (!isRestore) await session.query(`DROP ${object.type} IF EXISTS ${quoted(object.name)}`);
+    await this.#define(session, object).catch((error: unknown) => {
+      if (!(isRestore && error instanceof SqlError && ALREADY_EXISTS.has(error.errno))) throw error;
+    });
+  }
+
+  /** The account of an earlier import is dropped once it owns nothing, so a new one replaces it. */
+  #definerOf({ definerClause }: StoredObject): readonly Edit[] {
+    if (definerClause === undefined) return [];
+    const text = definerClause.text.replace(/holdfast_definer_[0-9a-f]{12}/, this.#workspace.owner);
+    return [{ ...definerClause, text }];
   }
 
   async #define(session: DumpSession, object: StoredObject): Promise<void> {
     const { plan } = this.#workspace;
-    const { definerClause, database, settings } = object;
+    const { type, database, settings, collation } = object;
     await session.use(plan.database(database).target);
     const sql = requalified(object, (name) => databaseOf(plan, name)?.target);
-    await session.execute(edited(sql, definerClause ? [definerClause] : []), settings);
+    const edits = this.#definerOf(object);
+    const [[current] = []] = collation ? await session.query('SELECT @@collation_database') : [];
+    // MySQL discards a new event whose time has passed, so a restore turns the session's clock back.
+    const isBackdated = plan.isRestore && type === 'EVENT';
+    if (isBackdated) await session.query('SET timestamp = 1');
+    if (current !== collation) await session.query(`ALTER DATABASE COLLATE ${collation}`);
+    try {
+      await session.execute(edited(sql, edits), settings);
+    } finally {
+      if (current !== collation) await session.query(`ALTER DATABASE COLLATE ${current}`);
+      if (isBackdated) await session.query('SET timestamp = DEFAULT');
+    }
   }
 }

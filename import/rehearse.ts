@@ -50,6 +50,12 @@ export async function rehearse(
     }
     for (const [object, cause] of failed.size === pending.length ? failed : []) {
       const { line, type, database, name } = object;
+      if (plan.isRestore && type === 'VIEW') {
+        plan.notes.add('Warning: skipped views that are not valid', name);
+        plan.database(database).objects.delete(`VIEW ${name}`);
+        failed.delete(object);
+        continue;
+      }
       const reason = cause.message.replaceAll(workspace.staging(database), database);
       const remedy = NO_SUCH_FUNCTION.has(cause.errno)
         ? 'Dump with --routines'

@@ -66,18 +66,24 @@ export class Workspace {
   readonly plan: Plan;
   readonly loader: Login;
   readonly definer: Login;
+  /**
+   * The account for objects that do not keep their definer. It differs from {@link definer} if that
+   * may name other definers, because no object must run with that privilege.
+   */
+  readonly owner: string;
 
   constructor(plan: Plan) {
     this.plan = plan;
     const targets = this.#databases.map(({ target }) => target).toSorted();
-    // An account that may name other definers must not be one that owns objects, and so remains.
-    const digest = hash('sha256', JSON.stringify(plan.keepsDefiners ? [targets] : targets)).slice(
-      0,
-      12,
-    );
+    const definerOf = (key: unknown): string =>
+      `holdfast_definer_${hash('sha256', JSON.stringify(key)).slice(0, 12)}`;
+    this.owner = definerOf(targets);
     const id = randomBytes(6).toString('hex');
     this.loader = { user: `holdfast_import_${id}`, password: newSecret() };
-    this.definer = { user: `holdfast_definer_${digest}`, password: newSecret() };
+    this.definer = {
+      user: plan.keepsDefiners ? definerOf([targets]) : this.owner,
+      password: newSecret(),
+    };
   }
 
   get #databases(): readonly DatabasePlan[] {
@@ -123,7 +129,11 @@ export class Workspace {
       // validate_password refuses an empty password, and password_history a repeated one.
       `CREATE USER IF NOT EXISTS ${account(user)} IDENTIFIED BY '${newSecret()}' ACCOUNT LOCK`,
       `ALTER USER ${account(user)} IDENTIFIED BY '${password}' ACCOUNT UNLOCK`,
-      ...(this.plan.keepsDefiners ? [`GRANT ${AS_ANY_DEFINER} ON *.* TO ${account(user)}`] : []),
+      ...(this.plan.keepsDefiners
+        ? [
+            `CREATE USER IF NOT EXISTS ${account(this.owner)} IDENTIFIED BY '${newSecret()}' ACCOUNT LOCK`,
+          ]
+        : []),
       ...this.#databases.flatMap(({ source, target, options, isRecreated }) => {
         const collation = existing.find('DATABASE', target)?.[3];
         const initial = collation === undefined || isRecreated ? options : `COLLATE ${collation}`;
@@ -138,7 +148,13 @@ export class Workspace {
 
   /** Grants the loader and definer accounts the privileges that the plan requires. */
   async grant(root: Root, existing: Existing): Promise<void> {
-    await grant(root, this.#grants(existing));
+    const grants = this.#grants(existing);
+    const ofOwner = grants.flatMap(([privileges, database, user]): Grant[] =>
+      user === this.definer.user && user !== this.owner && !STAGING_DATABASE.test(database)
+        ? [[privileges, database, this.owner]]
+        : [],
+    );
+    await grant(root, [...grants, ...ofOwner]);
   }
 
   #grants(existing: Existing): readonly Grant[] {
@@ -146,7 +162,7 @@ export class Workspace {
     const definer = this.definer.user;
     const { plan } = this;
     const neighbors = [...plan.qualifiers()].filter((name) => existing.find('DATABASE', name));
-    for (const name of neighbors)
+    for (const name of plan.keepsDefiners ? [] : neighbors)
       plan.notes.add(
         "The dump's views, routines, triggers and events were granted access to the other databases that they reference",
         name,
@@ -168,6 +184,11 @@ export class Workspace {
       // SELECT on it.
       ...(isService ? [['SELECT', OPERATOR_DATABASE, definer] as const] : []),
     ];
+  }
+
+  /** Lets new sessions of the definer account create objects in the name of others. */
+  async allowAnyDefiner(root: Root): Promise<void> {
+    await root(`GRANT ${AS_ANY_DEFINER} ON *.* TO ${account(this.definer.user)}`);
   }
 
   /** Lets `holdfast mysql` use the imported databases. */

@@ -22,7 +22,7 @@ import type { Access } from './mysql/poller.ts';
 import { sessionsWith } from './mysql/session.ts';
 import { ordersOf } from './orders.ts';
 import type { Clock, Platform } from './ports.ts';
-import { keepEventsRunning } from './scheduler/scheduler.ts';
+import { type EventHold, keepEventsRunning } from './scheduler/scheduler.ts';
 import { statusOf } from './status.ts';
 import type { OperatorView } from './view.ts';
 
@@ -111,12 +111,13 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
   const sources = [...(host.certificates ?? []), accountPasswords(context, access)];
   const expiry = new ExpiryMonitor(sources, context.journal);
   const stopped = new AbortController();
-  const holdsEvents = keepEventsRunning({ context, loop }, access, stopped.signal);
+  const hold = keepEventsRunning({ context, loop }, access, stopped.signal);
   const server = statusServer({
-    pages: pagesOf({ name, host }, metrics, { context, loop, diagnostics, expiry, holdsEvents }),
+    pages: pagesOf({ name, host }, metrics, { context, loop, diagnostics, expiry, hold }),
     orders: {
       ...ordersOf(context, loop),
       [OPERATOR_API.kill]: killOrder(context, access),
+      [OPERATOR_API.releaseEvents]: hold.release,
       [OPERATOR_API.locks]: locksOrder(platform.members, access),
     },
     token: operatorToken(passwords.operator),
@@ -172,19 +173,13 @@ function snapshotOf({ context, loop, diagnostics, expiry }: Dependencies): Snaps
 function pagesOf(
   { name, host }: Pick<OperatorOptions, 'name' | 'host'>,
   metrics: Metrics,
-  {
-    context,
-    loop,
-    diagnostics,
-    expiry,
-    holdsEvents,
-  }: Dependencies & { holdsEvents: () => boolean },
+  { context, loop, diagnostics, expiry, hold }: Dependencies & { readonly hold: EventHold },
 ): Readonly<Record<string, Page>> {
   const status = (): string =>
     JSON.stringify({
       ...statusOf(name, context, loop, (members) => diagnostics.diagnose(members)),
       expiries: expiryViews(expiry.expiries, Date.now()),
-      ...(holdsEvents() && { eventsHeld: true }),
+      ...(hold.isHeld() && { eventsHeld: true }),
       ...host.status?.(),
     });
   return {

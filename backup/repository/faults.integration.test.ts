@@ -131,4 +131,10 @@ slowTest('a failed prune stays a problem until a prune succeeds', LIMIT, async (
   state.fault = () => false;
   await uploader.prune(t.signal);
   assert.equal(uploader.pruneProblem, undefined);
+
+  // restic's locks then stay too, which must not pass for another cluster's upload.
+  state.fault = ({ method }, response) => method === 'DELETE' && refuse(response);
+  await uploader.upload(t.signal);
+  await uploader.prune(t.signal);
+  assert.match(uploader.pruneProblem ?? '', /^Expired backups cannot be deleted.*was denied/);
 });

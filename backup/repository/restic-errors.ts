@@ -32,6 +32,9 @@ const outOfSpace = (at: string): string =>
   `The backup repository ${at} or the local disk is out of space. Free disk space. ` +
   'Uploads resume automatically.';
 
+/** restic treats this as a temporary failure, although `init` would create the bucket. */
+export const NO_BUCKET = /^Stat\(<config.*bucket does not exist/im;
+
 /** See "Exit codes" in restic's manual. Any other failure exits with 1. */
 const EXIT_CODES = { noRepository: 10, locked: 11, wrongPassword: 12 } as const;
 
@@ -43,16 +46,19 @@ const wrongPassword = (at: string, cause: unknown): Problem =>
     { code: 'BACKUP_PASSWORD_INVALID', cause },
   );
 
+const FULL =
+  /no space left|quota ?exceeded|exceeds?.{0,20} quota|disk full|insufficient ?storage|minimum free (?:disk|drive)/i;
+const DENIED = /access ?denied|forbidden|key id|signature|permission denied/i;
+
+/** Whether the storage has refused a request, so that waiting is unlikely to help. */
+export const isRefusal = (reason: string): boolean => FULL.test(reason) || DENIED.test(reason);
+
 const KNOWN_FAILURES: readonly (readonly [
   pattern: RegExp,
   code: ErrorCode,
   sentence: (location: string) => string,
 ])[] = [
-  [
-    /no space left|quota ?exceeded|exceeds?.{0,20} quota|disk full|insufficient ?storage|minimum free (?:disk|drive)/i,
-    'DISK_FULL',
-    outOfSpace,
-  ],
+  [FULL, 'DISK_FULL', outOfSpace],
   [
     /read-only file system/i,
     'BACKUP_REPOSITORY_UNAVAILABLE',
@@ -76,7 +82,7 @@ const KNOWN_FAILURES: readonly (readonly [
       'Uploads resume automatically.',
   ],
   [
-    /access ?denied|forbidden|key id|signature|permission denied/i,
+    DENIED,
     'BACKUP_REPOSITORY_UNAVAILABLE',
     (at) =>
       `Access to the backup repository ${at} was denied. Check the directory permissions ` +
@@ -97,7 +103,8 @@ const DAMAGED = new RegExp(
 export function explained(error: unknown, location: string): unknown {
   if (!(error instanceof RunError)) return error;
   const { output, exitCode } = error;
-  if (exitCode === EXIT_CODES.noRepository) return new MissingError(location, { cause: error });
+  if (exitCode === EXIT_CODES.noRepository || NO_BUCKET.test(output))
+    return new MissingError(location, { cause: error });
   if (exitCode === EXIT_CODES.wrongPassword) return wrongPassword(location, error);
   if (exitCode === EXIT_CODES.locked || output.includes('already locked')) {
     const message = `The backup repository ${location} is locked for maintenance. Retry in a minute.`;

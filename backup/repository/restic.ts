@@ -8,7 +8,7 @@ import {
 } from '../../common/system/run.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { environment } from '../../config/environment.ts';
-import { explained } from './restic-errors.ts';
+import { explained, isRefusal, NO_BUCKET } from './restic-errors.ts';
 
 export interface RepositoryOptions {
   readonly restic: Program;
@@ -69,13 +69,23 @@ export async function runRestic(
     if (request === undefined) return;
     const count = (failures.get(request) ?? 0) + 1;
     failures.set(request, count);
-    if (count < MAX_FAILURES[isLong ? 'long' : 'short']) onRetry?.(printable(reason));
+    const most = MAX_FAILURES[isLong && !isRefusal(reason) ? 'long' : 'short'];
+    if (count < most && !NO_BUCKET.test(line)) onRetry?.(printable(reason));
     else givenUp.abort(new RunError(line, `${request}: ${reason}`));
   };
   const signal = AbortSignal.any([givenUp.signal, ...(options.signal ? [options.signal] : [])]);
   const env = variablesFor(repository);
   try {
-    return await run(argvOf(repository.restic, args), { ...options, env, signal, onErrorLine });
+    const output = await run(argvOf(repository.restic, args), {
+      ...options,
+      env,
+      signal,
+      onErrorLine,
+    });
+    // `forget` and `prune` exit with 0 even if they cannot delete a file.
+    if (/^unable to remove/m.test(output.stderr))
+      throw new RunError('A deletion failed.', output.stderr);
+    return output;
   } catch (error) {
     options.signal?.throwIfAborted();
     throw explained(givenUp.signal.reason ?? error, repository.location);

@@ -21,6 +21,8 @@ export async function holdEvents(
   const hasEvents = (await query('SELECT 1 FROM information_schema.EVENTS LIMIT 1')).length > 0;
   if (mode === 'run') await query(`DROP TABLE IF EXISTS ${EVENT_HOLD_TABLE}`);
   const isHeld = hasEvents && (mode === undefined ? target !== 'newest' : mode === 'hold');
-  if (isHeld) await query(`CREATE TABLE IF NOT EXISTS ${EVENT_HOLD_TABLE} (id INT PRIMARY KEY)`);
+  if (isHeld)
+    await query(`CREATE TABLE IF NOT EXISTS ${EVENT_HOLD_TABLE} (id INT PRIMARY KEY);
+      REPLACE INTO ${EVENT_HOLD_TABLE} VALUES (1)`);
   return isHeld;
 }

@@ -95,6 +95,7 @@ test(
       BACKUP_REPOSITORY: `s3:http://127.0.0.1:${port}/bucket/backups`,
       AWS_ACCESS_KEY_ID: 'a',
       AWS_SECRET_ACCESS_KEY: 'b',
+      BACKUP_UPLOAD_SECONDS: '5',
     };
     const env = { ...asEnvironment(config), ...place };
     const holdfast = (args: readonly string[], more: Environment = {}): Promise<string> =>

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../../common/paths.ts';
-import { hasEnded } from '../../harness/cli.ts';
+import { hasEnded, untilPrinted } from '../../harness/cli.ts';
 import { waitFor } from '../../harness/wait.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { startInstallation } from './testing/installation.ts';
@@ -100,13 +100,18 @@ slowTest(
   },
 );
 
-/** Progress lines, and then the statements on the primary. */
+function filesOf(pid) {
+  const directory = join(stack.dataDir, 'backup', `r${pid}`);
+  return existsSync(join(directory, 'mysqld.sock')) ? 'mysqld.sock' : '';
+}
+
+/** A progress line, the temporary server's socket, and then the statements on the primary. */
 const STEPS = [
   /downloading the full backup/,
-  /starting MySQL|applying binary logs|reading customer/,
+  /^mysqld.sock$/m,
   /^CREATE USER .*holdfast_definer/,
   /^CREATE TABLE/,
-  /^COMMIT/,
+  /^CREATE +TRIGGER/,
   /^RENAME TABLE .* TO .*holdfast_import/,
   /^CREATE DEFINER.*b_first/,
   /^CREATE DEFINER.*a_second/,
@@ -131,7 +136,9 @@ slowTest(
       const isReached = async () => {
         const [rows] = await root.query(running);
         return (
-          step.test(cli.output()) || rows.some(([info]) => step.test(info ?? '')) || hasEnded(cli)
+          step.test(cli.output() + filesOf(cli.child.pid)) ||
+          rows.some(([info]) => step.test(info ?? '')) ||
+          hasEnded(cli)
         );
       };
       await waitFor(String(step), isReached, 120_000, 10);
@@ -169,17 +176,22 @@ slowTest(
     });
     const everything = readFileSync(join(ROOT, 'migrate/copy/testing/everything.sql'), 'utf8');
     await root.query(`SET ROLE ALL; CREATE DATABASE every; USE every;
-    CREATE TABLE large (a LONGBLOB); INSERT INTO large VALUES (REPEAT(RANDOM_BYTES(1000), 9000)); ${everything}`);
+    CREATE TABLE large (a LONGBLOB); INSERT INTO large VALUES (REPEAT(RANDOM_BYTES(1000), 9000)); ${everything}
+      CREATE TABLE gone (a INT); CREATE VIEW invalid AS SELECT a FROM gone; DROP TABLE gone`);
     const stateOf = async (database: string) => {
       const tables = await stack.query(`SELECT CONCAT('\`', REPLACE(table_name, '\`', '\`\`'), '\`')
       FROM information_schema.tables WHERE table_schema = '${database}' AND engine IS NOT NULL ORDER BY 1`);
       const sums = await stack.query(
         `CHECKSUM TABLE ${tables.map((name) => `${database}.${name}`).join()}`,
       );
-      return sums.map((line) => line.slice(database.length));
+      const views = [];
+      for (const name of ['a_outer', 'joined', 'nested', 'latin'])
+        views.push(await stack.query(`SELECT * FROM ${database}.${name}`));
+      return [sums.map((line) => line.slice(database.length)), views];
     };
-    const OBJECTS = `SELECT table_name, definer, view_definition FROM information_schema.views WHERE table_schema = 'every'
-    UNION ALL SELECT routine_name, definer, CONCAT(sql_mode, routine_definition) FROM information_schema.routines WHERE routine_schema = 'every'
+    const OBJECTS = `SELECT table_name, definer, character_set_client FROM information_schema.views
+      WHERE table_schema = 'every' AND table_name <> 'invalid'
+    UNION ALL SELECT routine_name, definer, CONCAT(database_collation, sql_mode, TRIM(';' FROM routine_definition)) FROM information_schema.routines WHERE routine_schema = 'every'
     UNION ALL SELECT trigger_name, definer, action_order FROM information_schema.triggers WHERE trigger_schema = 'every' ORDER BY 1`;
     const [rows, objects] = [await stateOf('every'), await stack.query(OBJECTS)];
     await stack.query('DROP DATABASE every');
@@ -190,13 +202,25 @@ slowTest(
       '--before',
       await gtidOf('DROP DATABASE every'),
     ];
-    assert.match(await stack.output(...restore), /Restored as disabled.*nightly/);
+    const output = await stack.output(...restore);
+    for (const note of [
+      /Restored as disabled.*nightly/,
+      /not valid: invalid/,
+      /definers: author@elsewhere/,
+    ])
+      assert.match(output, note);
+    assert.deepEqual(
+      await stack.query(
+        "SELECT default_collation_name FROM information_schema.schemata WHERE schema_name = 'every'",
+      ),
+      ['latin1_bin'],
+    );
     assert.deepEqual([await stateOf('every'), await stack.query(OBJECTS)], [rows, objects]);
     assert.deepEqual(
       await stack.query(
         "SELECT event_name, status FROM information_schema.events WHERE event_schema = 'every' ORDER BY 1",
       ),
-      ['nightly DISABLED'],
+      ['nightly DISABLED', 'past DISABLED'],
     );
     await stack.output(...restore, '--as', 'every_copy');
     assert.deepEqual(await stateOf('every_copy'), rows);
@@ -205,5 +229,42 @@ slowTest(
     await stack.query('DELETE FROM every.times');
     assert.match(await stack.output(...restore), /Left as they are.*\n[^]*Restored 1 table/);
     assert.deepEqual(await stack.query('SELECT COUNT(*) FROM every.times'), ['0']);
+  },
+);
+
+slowTest(
+  'an imported table keeps a working trigger, and a table that appears meanwhile is not replaced',
+  LIMIT,
+  async () => {
+    const file = join(stack.dataDir, '../dump.sql');
+    writeFileSync(
+      file,
+      `CREATE DATABASE old; USE old; CREATE TABLE t (a INT PRIMARY KEY);
+    CREATE TRIGGER old.g BEFORE INSERT ON old.t FOR EACH ROW SET NEW.a = 7;`,
+    );
+    await stack.output('import', file, '--database', 'imported');
+    await stack.query('DROP TABLE imported.t');
+    const restore = [
+      'restore',
+      'table',
+      'imported.t',
+      '--before',
+      await gtidOf('DROP TABLE `imported`'),
+    ];
+    const overtaken = stack.holdfast(...restore);
+    await untilPrinted(overtaken, /downloading/);
+    await stack.query('CREATE TABLE imported.t (b INT PRIMARY KEY)');
+    assert.match(
+      (await overtaken.ended).stderr,
+      /would overwrite: table imported.t. Restore under another name/,
+    );
+    await stack.query('DROP TABLE imported.t');
+    await stack.output(...restore);
+    await stack.query('INSERT INTO imported.t VALUES (1)');
+    assert.deepEqual(await stack.query('SELECT a FROM imported.t'), ['7']);
+    assert.deepEqual(
+      await stack.query("SELECT user FROM mysql.global_grants WHERE user REGEXP 'definer'"),
+      [],
+    );
   },
 );

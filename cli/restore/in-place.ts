@@ -9,10 +9,9 @@ import { DumpFile } from '../../import/dump/file.ts';
 import { Existing } from '../../import/existing.ts';
 import { Import } from '../../import/import.ts';
 import { storesLowerCaseNames } from '../../import/name-case.ts';
-import { Notes } from '../../import/notes.ts';
 import { check, Plan } from '../../import/plan.ts';
 import { asRootOnPrimary } from '../../import/primary.ts';
-import { brokenKeys } from '../../maintenance/restore/orphans.ts';
+import { brokenKeys, missingDefiners } from '../../maintenance/restore/references.ts';
 import { importTarget } from '../database/adapters.ts';
 import { transferToOwners } from '../database/import-owners.ts';
 import { contents, counted, interruption } from '../database/import.ts';
@@ -86,7 +85,12 @@ async function run(job: Job): Promise<void> {
   );
   const onProgress = (): void => progress.busy('Checking', file.progress);
   // The original's account has no privileges on a copy, so a copy's objects get another definer.
-  const reading = { database: to.database, lowerCaseNames, keepsDefiners: !isCopy };
+  const reading = {
+    database: to.database,
+    lowerCaseNames,
+    isRestore: true,
+    keepsDefiners: !isCopy,
+  };
   const plan = await check(file, { ...reading, onProgress });
   const tables = [...plan.databases.values()].flatMap((one) => [...one.tables.keys()]);
   if (tables.length + plan.objects.length === 0 && existing.length > 0) return await refuse(job);
@@ -98,11 +102,16 @@ async function run(job: Job): Promise<void> {
     replace: false,
     progress,
     signal,
-    isRestore: true,
   });
   await running.run().catch(reworded);
-  if (isCopy) await transferToOwners(options, plan);
+  const keepsAll = plan.objects.every(
+    ({ definerClause }) => definerClause?.text.includes('holdfast_definer_') === false,
+  );
+  if (!keepsAll) await transferToOwners(options, plan);
   const keys = await asRootOnPrimary(cluster, (root) => brokenKeys(root, to.database, tables));
+  const lost = await asRootOnPrimary(cluster, (root) => missingDefiners(root, to.database));
+  for (const account of lost)
+    plan.notes.add('Warning: stored objects fail until you create their definers', account);
   for (const line of notesOn(plan, to.table === undefined ? existing : [], keys)) print(line);
   const seconds = ((performance.now() - started) / 1000).toFixed(1);
   print(`Restored ${contents(plan)}: ${counted(running.rows, 'row')} in ${seconds} s.`);
@@ -128,7 +137,7 @@ async function namesIn(root: Root, database: string): Promise<readonly string[]>
 }
 
 function notesOn(plan: Plan, kept: readonly string[], keys: readonly string[]): readonly string[] {
-  const notes = new Notes();
+  const { notes } = plan;
   for (const name of kept.filter((one) => !one.startsWith('TRIGGER')))
     notes.add(
       'Left as they are, because they exist',

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runCli } from '../../harness/cli.ts';
 import { set, TestStack } from '../../harness/testing/stack.ts';
 import { waitFor } from '../../harness/wait.ts';
-import { readSecrets } from '../../platform/local/stack/data-directory.ts';
-import { pathsIn } from '../../platform/local/stack/layout.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { startInstallation } from './testing/installation.ts';
 
@@ -21,11 +21,13 @@ slowTest(
     t.after(end);
     await app.query(`CREATE TABLE t (id INT PRIMARY KEY, a TEXT); INSERT INTO t
     WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000) SELECT i, REPEAT('x', 99) FROM n;
-    CREATE EVENT purging ON SCHEDULE EVERY 1 SECOND DO DELETE FROM t`);
+    CREATE EVENT purging ON SCHEDULE EVERY 1 SECOND STARTS NOW() + INTERVAL 6 SECOND DO DELETE FROM t`);
     const mistake = await gtidOf('DELETE');
     const now = new Date().toISOString();
+    await app.query('CREATE TABLE later (id INT PRIMARY KEY)');
     await stack.until('the upload', ({ backup }) => (backup?.restorableUntil ?? '') > now);
-    const BACKUP_PASSWORD = readSecrets(pathsIn(stack.dataDir).secrets).backup ?? '';
+    const secrets = readFileSync(join(stack.dataDir, 'secrets.json'), 'utf8');
+    const BACKUP_PASSWORD = JSON.parse(secrets).backup;
     await stack.discard();
 
     const env = { HOLDFAST_DATABASE_ONLY: 'true' };

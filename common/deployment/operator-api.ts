@@ -9,6 +9,8 @@ export const OPERATOR_API = {
   /** Pauses the operator for maintenance: it keeps observing, but changes nothing. */
   pause: '/pause',
   resume: '/resume',
+  /** Lets the scheduled events run that a restore has held. */
+  releaseEvents: '/release-events',
   /** Makes another member the primary. The optional body `{ "to": "mysql-1" }` selects it. */
   switchover: '/switchover',
   /**

@@ -155,7 +155,7 @@ export const ERROR_CODES = {
   },
   RESTORE_FAILED: {
     description: 'A restore did not finish. The repository is unchanged.',
-    remedy: 'Fix the reported cause, then restore again into an empty directory.',
+    remedy: 'Fix the reported cause, then restore again.',
   },
   IMPORT_REFUSED: {
     description: 'The dump cannot be imported safely, or conflicts with existing data.',

@@ -21,6 +21,8 @@ export interface StoredObject extends Named {
   readonly table: string | undefined;
   /** Set if the object keeps its definer: the edit that puts the DEFINER clause back. */
   readonly definerClause?: Edit | undefined;
+  /** If set, the database's collation while the object is created. Its variables inherit it. */
+  readonly collation?: string | undefined;
 }
 
 function tableAfterOn(tokens: readonly Token[]): Token | undefined {
@@ -30,8 +32,9 @@ function tableAfterOn(tokens: readonly Token[]): Token | undefined {
 
 /** Returns a trigger that is defined on another table of the same database. */
 export function onTable(trigger: StoredObject, name: string): StoredObject {
-  const table = tableAfterOn(new Cursor(trigger, trigger.settings).rest());
-  const edits = table === undefined ? [] : [{ ...table, text: quoted(name) }];
+  const tokens = new Cursor(trigger, trigger.settings).rest();
+  const { start = 0 } = tokens[findWords(tokens, 'ON') + 1] ?? {};
+  const edits = [{ start, end: tableAfterOn(tokens)?.end ?? start, text: quoted(name) }];
   return { ...trigger, sql: edited(trigger.sql, edits) };
 }
 

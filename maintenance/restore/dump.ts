@@ -39,9 +39,8 @@ async function select(
 ): Promise<readonly SchemaObject[]> {
   const all = await readObjects(reader, [database], 'SYSTEM', {
     onProgress: () => undefined,
-    // A view can be invalid, in which case MySQL cannot create it again either.
-    onError: (type, _path, error) => {
-      if (table === undefined && type !== 'VIEW') throw error;
+    onError: (_type, _path, error) => {
+      if (table === undefined) throw error;
     },
   });
   const triggers = await reader.query<{ name: string; owner: string }>(
@@ -83,11 +82,12 @@ const plain = (setting: string): string =>
     (_, hex: string) => `'${Buffer.from(hex, 'hex').toString()}'`,
   );
 
-function objectText({ sql, settings }: SchemaObject): string {
+function objectText({ sql, settings, collation }: SchemaObject): string {
   const delimiter = `$${randomUUID().slice(0, 8)}$`;
   const assignments = settings.filter((one) => !one.startsWith('timestamp')).map(plain);
   const mode = assignments.some((one) => one.startsWith('sql_mode')) ? [] : ["sql_mode = ''"];
-  return `SET ${[...mode, ...assignments].join(', ')};
+  const alter = collation === undefined ? '' : `ALTER DATABASE COLLATE ${collation};\n`;
+  return `${alter}SET ${[...mode, ...assignments].join(', ')};
 DELIMITER ${delimiter}\n${sql}\n${delimiter}\nDELIMITER ;\n`;
 }
 

@@ -1,4 +1,6 @@
+import { until } from '../../common/async/wait.ts';
 import { RETRYABLE } from '../../common/mysql/retryable-errors.ts';
+import type { Order } from '../../common/system/status-server.ts';
 import type { Context } from '../act/context.ts';
 import { servingPrimary } from '../decide/roles.ts';
 import { printable } from '../diagnose/text.ts';
@@ -10,6 +12,7 @@ import { keyOf, type EventRecord, type ScheduledEvent } from './events.ts';
 import { planFor } from './plan.ts';
 import {
   deleteRecords,
+  endHold,
   isHeld,
   limitLockWaits,
   readEvents,
@@ -36,15 +39,25 @@ const TRANSIENT = new Set<number>([
 /** The number of distinct errors after which one may be logged again. */
 const ERRORS_KEPT = 1000;
 
-/**
- * Runs scheduled events on the primary and nowhere else, until the signal is aborted.
- * @returns a function that tells whether a restore has held them
- */
+/** The hold that a restore puts on scheduled events. */
+export interface EventHold {
+  readonly isHeld: () => boolean;
+  /** Handles `holdfast resume --events`. */
+  readonly release: Order;
+}
+
+interface Release {
+  outcome?: string;
+}
+
+const RELEASE_MS = 15_000;
+
+/** Runs scheduled events on the primary and nowhere else, until the signal is aborted. */
 export function keepEventsRunning(
   { context, loop }: { readonly context: Context; readonly loop: ControlLoop },
   access: Access,
   signal: AbortSignal,
-): () => boolean {
+): EventHold {
   const keepers: EventKeeper[] = [];
   for (const member of context.platform.members) {
     const keeper = new EventKeeper(context, loop, member.name);
@@ -56,7 +69,24 @@ export function keepEventsRunning(
       isResting: () => keeper.isResting,
     });
   }
-  return () => keepers.some(({ isHolding }) => isHolding);
+  return {
+    isHeld: () => keepers.some(({ isHolding }) => isHolding),
+    release: async () => {
+      const request: Release = {};
+      for (const keeper of keepers) keeper.releases.add(request);
+      const wait = { what: 'Releasing scheduled events', timeoutMs: RELEASE_MS };
+      try {
+        return { text: await until(wait, () => request.outcome) };
+      } catch (cause) {
+        throw new Error(
+          'Cannot release scheduled events: the operator is paused, or no primary accepts writes. Check npx holdfast status, then retry.',
+          { cause },
+        );
+      } finally {
+        for (const keeper of keepers) keeper.releases.delete(request);
+      }
+    },
+  };
 }
 
 /**
@@ -66,6 +96,8 @@ export function keepEventsRunning(
  * looked up in the new primary's binary logs.
  */
 class EventKeeper {
+  /** The pending requests to end a hold, which the primary's keeper answers. */
+  readonly releases = new Set<Release>();
   readonly #context: Context;
   readonly #loop: ControlLoop;
   readonly #member: string;
@@ -92,8 +124,8 @@ class EventKeeper {
   /** Whether nothing can change without a write: this member is idle, and runs no event. */
   get isResting(): boolean {
     const { watch } = this.#context;
-    const isUnused = !this.#hasRecords && !this.#isHeld;
-    return watch.isResting(this.#member) || (watch.pace === 'resting' && isUnused);
+    if (this.releases.size > 0) return false;
+    return watch.isResting(this.#member) || (watch.pace === 'resting' && !this.#hasRecords);
   }
 
   get isHolding(): boolean {
@@ -133,11 +165,22 @@ class EventKeeper {
     const { restore, lookUp, record, forget } = planFor(events, records);
     for (const { event, enabled } of restore) await this.#restore(session, event, enabled);
     this.#isHeld = !isRunning && (await isHeld(session));
+    if (this.releases.size > 0 && this.#mayWrite) await this.#release(session);
     const mayStart = !isRunning && !this.#isHeld && setting !== 'DISABLED';
     if (mayStart && this.#mayWrite) await startScheduler(session);
     if (record.length > 0 && this.#mayWrite) await writeRecords(session, record);
     await this.#lookUp(session, lookUp, records);
     if (forget.length > 0 && this.#mayWrite) await deleteRecords(session, forget);
+  }
+
+  async #release(session: AdminSession): Promise<void> {
+    const wasHeld = this.#isHeld;
+    if (wasHeld) await endHold(session);
+    this.#isHeld = false;
+    for (const request of this.releases)
+      request.outcome ??= wasHeld
+        ? 'Scheduled events are released. Those that are enabled run from now on.'
+        : 'Scheduled events were not held.';
   }
 
   async #lookUp(

@@ -53,12 +53,16 @@ export async function readScheduler(session: AdminSession): Promise<SchedulerSta
 /** Whether a restore has held the scheduled events. */
 export const isHeld = (session: AdminSession): Promise<boolean> =>
   session.query(`SELECT 1 FROM ${EVENT_HOLD_TABLE}`, DEADLINE_MS).then(
-    () => true,
+    (rows) => rows.length > 0,
     (error: unknown) => {
       if (errnoOf(error) === ER_NO_SUCH_TABLE) return false;
       throw error;
     },
   );
+
+export async function endHold(session: AdminSession): Promise<void> {
+  await session.query(`DELETE FROM ${EVENT_HOLD_TABLE}`, DEADLINE_MS);
+}
 
 /** Starts the scheduler, unless the member has become read-only or offline in the meantime. */
 export async function startScheduler(session: AdminSession): Promise<void> {

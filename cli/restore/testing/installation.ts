@@ -7,11 +7,15 @@ export async function startInstallation(...options: readonly string[]) {
   const store = await startObjectStore();
   // Commands need the credentials too.
   Object.assign(process.env, credentials('first'));
-  const env = { BACKUP_REPOSITORY: store.location, HOLDFAST_DATABASE_ONLY: 'true' };
+  const env = {
+    BACKUP_REPOSITORY: store.location,
+    HOLDFAST_DATABASE_ONLY: 'true',
+    BACKUP_UPLOAD_SECONDS: '5',
+  };
   const stack = await (await TestStack.create({ env })).start(...options);
   await stack.output('database', 'create', 'shop');
   const login = { ...(await stack.loginOf('shop')), multipleStatements: true };
-  await stack.until('a full backup', ({ backup }) => typeof backup?.provenAt === 'string');
+  await stack.output('backup');
   const since = new Date().toISOString();
   return {
     store,

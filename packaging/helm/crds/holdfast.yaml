@@ -165,7 +165,7 @@ spec:
                       description: 'Image of nginx. Default: "nginx:1.30".'
                       type: string
                     restic:
-                      description: 'Image of restic, only for backup and restore. Default: "restic/restic:0.19.1".'
+                      description: 'Image of restic, only for backup and restore. Default: "restic/restic:0.18.1".'
                       type: string
                 mysql:
                   type: object
@@ -477,7 +477,10 @@ spec:
                       description: 'The restic repository, such as `s3:https://SERVER/BUCKET`; locally also a directory or `sftp:…`. Empty disables backups. Default: "".'
                       type: string
                     uploadSeconds:
-                      description: "Interval between uploads of the binary log, seconds. Default: 5."
+                      description: "Interval between uploads of the binary log, seconds. For a directory, the default is 5. Default: 30."
+                      type: integer
+                    cloneMiBPerSecond:
+                      description: "Rate at which a full backup copies a replica, MiB/s; 0 for no limit. Default: 100."
                       type: integer
                     storage:
                       type: object
@@ -517,6 +520,9 @@ spec:
                       type: string
                     cluster:
                       description: 'ID of the cluster, if the repository holds several. With shards, one for each, separated by commas. Default: "".'
+                      type: string
+                    events:
+                      description: 'Whether scheduled events wait for `holdfast resume --events`. `auto`: they do if `restore.until` is set. One of auto, hold, run. Default: "auto".'
                       type: string
                     serviceAccount:
                       description: 'An existing ServiceAccount whose cloud identity may use that repository. The MySQL pods have it while `restore.repository` is set. Default: "".'
