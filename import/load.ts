@@ -182,7 +182,7 @@ export class Loader {
 
   async #query(cursor: Cursor, sql: string): Promise<void> {
     await this.#use(cursor.database);
-    const { warningStatus = 0 } = await this.#session.execute(
+    const { warningStatus } = await this.#session.execute(
       edited(sql, queryEdits(cursor, sql, this.#workspace)),
       cursor.settings,
     );

@@ -127,12 +127,12 @@ export class Publisher {
       );
       for (const [name, table] of tables) {
         const arriving = staged.has(name) ? '' : this.#workspace.arriving(source, name);
-        if (!staged.has(name) && !present.has(arriving)) {
-          if (this.hasBegun) continue;
+        const isGone = !staged.has(name) && !present.has(arriving);
+        if (isGone && this.hasBegun) continue;
+        if (isGone)
           throw new Refusal(
             `MySQL stores the table ${name} under another name. Write it in lower case.`,
           );
-        }
         moves.push({
           name,
           source,

@@ -137,7 +137,7 @@ slowTest(
         const [rows] = await root.query(running);
         return (
           step.test(cli.output() + filesOf(cli.child.pid)) ||
-          rows.some(([info]) => step.test(info ?? '')) ||
+          Boolean(rows.some(([info]) => step.test(info ?? ''))) ||
           hasEnded(cli)
         );
       };

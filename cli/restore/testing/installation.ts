@@ -23,7 +23,7 @@ export async function startInstallation(...options: readonly string[]) {
     login,
     app: await stack.logIn(login),
     /** Waits until `backup changes` lists a statement. @returns its GTID */
-    async gtidOf(statement: string): Promise<string> {
+    gtidOf: async (statement: string): Promise<string> => {
       const now = new Date().toISOString();
       const line = new RegExp(String.raw`^\S+  (\S+)  ${statement}`, 'gm');
       for (let tries = 0; tries < 100; tries += 1) {
