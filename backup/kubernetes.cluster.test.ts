@@ -2,9 +2,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { removeNamespace } from '../charts-ts/testing/namespace.ts';
 import { assignUserIds, ONE_PROJECT, whyNoAssignedIds } from '../charts-ts/testing/user-ids.ts';
-import { programPath } from '../common/paths.ts';
 import { makeAuthority } from '../common/security/certificate.ts';
-import { runProgram } from '../proof/drills/kubernetes/kubectl.ts';
 import { IMAGE, Installation, MYSQL_ONLY } from '../testing/kubernetes/fixtures/installation.ts';
 import { backupSecret, startS3Pod } from './testing/s3-pod.ts';
 
@@ -45,11 +43,17 @@ function write(installation: Installation, ...ids: readonly number[]): Promise<v
 test('a backup restores a dropped table into a new installation, which runs independently of the original installation', async (t) => {
   t.after(() => removeNamespace(STORE));
   const repository = startS3Pod(STORE, IMAGE, AUTHORITY);
-  const old = await install(t, 'backup', `backup.repository=${repository}`);
+  const old = await install(
+    t,
+    'backup',
+    `backup.repository=${repository}`,
+    'mysql.config.max_sort_length=2048',
+  );
   await old.untilStatus('A verified backup', ({ backup }) => typeof backup?.provenAt === 'string');
 
   const from = new Date().toISOString();
   await old.query('CREATE TABLE ledger (id INT PRIMARY KEY)');
+  await old.query('CREATE EVENT daily ON SCHEDULE EVERY 1 DAY DO DO 1');
   await write(old, 1, 2, 3);
   await old.run(['delete', 'pod', await old.primary()], STEP);
   await write(old, 4, 5, 6);
@@ -63,13 +67,12 @@ test('a backup restores a dropped table into a new installation, which runs inde
   const restored = await install(t, 'restore', ...source);
   assert.equal(await restored.query(COUNT), '6\t6\n');
 
-  // Copy the table back with the procedure from docs/guides/backup.md.
-  const dump =
-    'MYSQL_PWD=$(cat /etc/holdfast-passwords/root) mysqldump -uroot' +
-    ' -S /run/mysqld/mysqld.sock --single-transaction --set-gtid-purged=OFF holdfast ledger';
-  const input = await restored.exec({ pod: 'mysql-0', container: 'mysql' }, dump);
-  const client = [process.execPath, programPath('cli/main.ts'), ...old.where, 'mysql'];
-  await runProgram(client, { input, ...STEP });
+  const log = await restored.run(['logs', 'mysql-0', '-c', 'restore'], STEP);
+  assert.match(log, /^mysql:\n {2}config:\n {4}max_sort_length: .?2048[^]*events are held/m);
+  await restored.untilStatus('Held events', ({ operator }) => operator?.eventsHeld === true);
+  assert.match(await restored.holdfast('resume', '--events'), /are released/);
+
+  await old.holdfast('restore', 'table', 'holdfast.ledger', '--before', mistake);
   assert.equal(await old.query(COUNT), '6\t6\n');
   await old.remove();
 

@@ -256,6 +256,8 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   kill: 'mysql-0 1',
   'backup changes': '--from 10:00',
   'backup remove': '--cluster 15fdb4b3',
+  'restore table': 'shop.sale --at 10:00',
+  'restore database': 'shop --at 10:00',
   drill: 'all',
   measure: 'all',
   history: 'drill.jsonl',
