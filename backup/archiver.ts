@@ -380,7 +380,7 @@ export class Archiver {
 
   async #copy(): Promise<string> {
     try {
-      this.#work = 'waiting for the backup repository';
+      this.#work = 'starting a full backup';
       const { signal } = this.#over;
       return this.#complete(await this.#uploader.withoutPrune(() => this.#makeCopy(), signal));
     } catch (error) {

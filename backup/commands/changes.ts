@@ -94,6 +94,8 @@ export function batchesOf(files: readonly BinlogFile[]): readonly (readonly stri
 }
 
 const REMEDY = 'npx holdfast restore --data NEW_DIRECTORY --before GTID';
+const IN_PLACE =
+  'To bring back only a table, into the running cluster: npx holdfast restore table DATABASE.TABLE --before GTID';
 
 /** Implements `holdfast backup changes`. */
 export async function changes(options: Options): Promise<number> {
@@ -112,7 +114,7 @@ export async function changes(options: Options): Promise<number> {
     found.length === 0
       ? 'No DDL statements and no bulk updates or deletes were found in this period.'
       : 'To restore the data as it was before one of these transactions: ' +
-          (options.remedy ?? REMEDY),
+          `${options.remedy ?? REMEDY}\n${IN_PLACE}`,
   );
   return EXIT.ok;
 }

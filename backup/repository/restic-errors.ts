@@ -85,8 +85,10 @@ const KNOWN_FAILURES: readonly (readonly [
     DENIED,
     'BACKUP_REPOSITORY_UNAVAILABLE',
     (at) =>
-      `Access to the backup repository ${at} was denied. Check the directory permissions ` +
-      'or the credentials (for S3, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY).',
+      `Access to the backup repository ${at} was denied. Check ` +
+      (isAbsolute(at)
+        ? 'the directory permissions.'
+        : 'the credentials (for S3, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY) and their permissions.'),
   ],
 ];
 

@@ -68,7 +68,9 @@ export async function findRestore(
   const [plan, ...others] = plansFor(catalog, target);
   if (plan !== undefined) return { repository, archived, target, plan, others };
   const isGtid = typeof target === 'object' && 'before' in target;
-  const check = isGtid ? ' Check that the GTID exists, with npx holdfast backup changes.' : '';
+  const isFuture = typeof target === 'object' && 'at' in target && target.at > Date.now();
+  const early = isFuture ? ' That time is in the future, so add the date.' : '';
+  const check = isGtid ? ' Check that the GTID exists, with npx holdfast backup changes.' : early;
   throw new Problem(
     `Cannot restore the data ${wordsOf(target, archived)}: no full backup with ` +
       `continuous binary logs covers that point.${gapNote(archived, target)}${check} ` +

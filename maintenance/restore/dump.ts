@@ -4,11 +4,13 @@ import { storedName } from '../../common/mysql/stored-names.ts';
 import { bytesOf } from '../../common/sql/latin1.ts';
 import { literal, quoted } from '../../common/sql/quote.ts';
 import { printable } from '../../common/terminal/printable.ts';
+import { nearest } from '../../config/suggest.ts';
 import { droppedDefaults } from '../../migrate/copy/dropped-defaults.ts';
 import { readDatabases, readObjects, type SchemaObject } from '../../migrate/copy/objects.ts';
 import { batchesOf } from '../../migrate/copy/rows.ts';
 import type { MigrationSession } from '../../migrate/session.ts';
 import { READ_SETTINGS } from '../../migrate/snapshot/snapshot.ts';
+import { tablesOf } from '../../migrate/snapshot/tables.ts';
 import { definitionOfCopy } from './copy-definition.ts';
 import type { ExportRequest } from './request.ts';
 
@@ -25,9 +27,9 @@ SET explicit_defaults_for_timestamp = ON, sql_generate_invisible_primary_key = O
 `;
 const FOOTER = 'SET sql_mode = @old_sql_mode;\n';
 
-const notFound = (what: string): Problem =>
+const notFound = (what: string, similar?: string): Problem =>
   new Problem(
-    `The ${printable(what)} did not exist at that point. Check its name, and find its DROP ` +
+    `The ${printable(what)} did not exist at that point${similar ? `, but ${printable(similar)} did` : ''}. Check its name, and find its DROP ` +
       'statement with npx holdfast backup changes.',
     { code: 'BACKUP_NOT_FOUND' },
   );
@@ -107,8 +109,10 @@ export async function* dumpText(
   const [database] = await readDatabases(reader, [request.database]);
   if (database === undefined) throw notFound(`database ${request.database}`);
   const objects = await select(reader, request);
-  if (request.table !== undefined && objects.length === 0)
-    throw notFound(`table ${request.database}.${request.table}`);
+  if (request.table !== undefined && objects.length === 0) {
+    const names = (await tablesOf(reader, [database.name])).map((table) => table.name);
+    throw notFound(`table ${database.name}.${request.table}`, nearest(request.table, names));
+  }
   const name = bytesOf(quoted(database.name));
   yield `${HEADER}CREATE DATABASE IF NOT EXISTS ${name} COLLATE ${database.collation};\nUSE ${name};\n`;
   for (const object of objects) {
