@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Output } from '../../common/system/run.ts';
 import { Archive, binlogPath, UPLOADED } from '../binlogs/archive.ts';
 import { type Catalog, filesOf, snapshotsOf } from './catalog.ts';
+import { FullVolumeGuard } from './full-volume-guard.ts';
 import { DamagedError, LockedError, MissingError, unreadable } from './restic-errors.ts';
 import { type RepositoryOptions, type ResticOptions, runRestic } from './restic.ts';
 
@@ -147,17 +148,26 @@ export class Repository {
     { cluster, kind, tag, directory, names, report }: Upload,
     signal: AbortSignal,
   ): Promise<{ readonly id: string; readonly bytes: number }> {
+    using guard = new FullVolumeGuard(this.location);
     let last: unknown;
     const onLine = (line: string): void => {
       // Report progress only if the byte count changed, because restic repeats its status while
       // stalled.
       const { percent_done: share, bytes_done: done } = parsed(line);
-      if (typeof share === 'number' && done !== last) report(share);
+      if (typeof share === 'number' && done !== last) {
+        guard.noteProgress();
+        report(share);
+      }
       last = done;
     };
     const tags = tag === undefined ? kind : `${kind},${tag}`;
     const args = ['backup', '--json', '--host', cluster, '--tag', tags, ...names];
-    const options = { cwd: directory, signal, onLine, isLong: kind === 'copy' };
+    const options = {
+      cwd: directory,
+      signal: AbortSignal.any([signal, guard.signal]),
+      onLine,
+      isLong: kind === 'copy',
+    };
     const send = (): Promise<string> => this.#restic(args, options);
     const output = await send().catch((error: unknown) => {
       // Retry once after a corruption error: the unreadable data may belong to the previous

@@ -32,6 +32,9 @@ const outOfSpace = (at: string): string =>
   `The backup repository ${at} or the local disk is out of space. Free disk space. ` +
   'Uploads resume automatically.';
 
+export const fullRepository = (location: string, cause: unknown): Problem =>
+  new Problem(outOfSpace(location), { code: 'DISK_FULL', cause });
+
 /** restic treats this as a temporary failure, although `init` would create the bucket. */
 export const NO_BUCKET = /^Stat\(<config.*bucket does not exist/im;
 

@@ -26,7 +26,7 @@ export const MINIMUM: Readonly<Record<Product, readonly [number, number]>> = {
   nginx: [1, 22],
   wrk: [4, 0],
   sysbench: [1, 0],
-  // restic 0.18 has distinct exit codes, and no longer hangs on a full volume.
+  // holdfast relies on the exit codes and the retry messages of restic 0.18.
   restic: [0, 18],
   keepalived: [2, 2],
   // nftables 1.0 is the first version with the egress hook.
