@@ -8,7 +8,7 @@ import { environment } from '../config/environment.ts';
 import { backupPrograms } from '../servers/programs/installed.ts';
 import { changes } from './commands/changes.ts';
 import { list } from './commands/list.ts';
-import { copyNow } from './commands/now.ts';
+import { copyNow, requestUpload } from './commands/now.ts';
 import { remove } from './commands/remove.ts';
 import { repair } from './commands/repair.ts';
 import { backupConfig } from './config.ts';
@@ -45,14 +45,16 @@ const COMMANDS: Readonly<Record<string, (options: Options) => Promise<number>>> 
     remove(await openRepository(), { cluster: String(cluster), yes: yes === true }),
   repair: async () => repair(await openRepository()),
   // JSON cannot represent Infinity, so an open-ended period arrives with `to: null`.
-  changes: ({ from, to }) =>
-    changes({
+  changes: async ({ from, to }) => {
+    await requestUpload(port, replicationPassword);
+    return await changes({
       directory,
       openRepository,
       from: Number(from),
       to: Number(to ?? Infinity),
       remedy: REMEDY,
-    }),
+    });
+  },
 };
 
 const [command = '', options = '{}'] = process.argv.slice(2);

@@ -47,7 +47,7 @@ test('a backup restores a dropped table into a new installation, which runs inde
     t,
     'backup',
     `backup.repository=${repository}`,
-    'mysql.config.max_sort_length=2048',
+    'mysql.config.sql_mode=TRADITIONAL',
   );
   await old.untilStatus('A verified backup', ({ backup }) => typeof backup?.provenAt === 'string');
 
@@ -68,7 +68,7 @@ test('a backup restores a dropped table into a new installation, which runs inde
   assert.equal(await restored.query(COUNT), '6\t6\n');
 
   const log = await restored.run(['logs', 'mysql-0', '-c', 'restore'], STEP);
-  assert.match(log, /^mysql:\n {2}config:\n {4}max_sort_length: .?2048[^]*events are held/m);
+  assert.match(log, /^mysql:\n {2}config:\n {4}sql_mode: TRADITIONAL[^]*events are held/m);
   await restored.untilStatus('Held events', ({ operator }) => operator?.eventsHeld === true);
   assert.match(await restored.holdfast('resume', '--events'), /are released/);
 

@@ -112,7 +112,7 @@ export async function changes(options: Options): Promise<number> {
   for (const line of found) print(line);
   print(
     found.length === 0
-      ? 'No DDL statements and no bulk updates or deletes were found in this period.'
+      ? 'No DDL statements and no bulk updates or deletes were found in the archived binary logs of this period.'
       : 'To restore the data as it was before one of these transactions: ' +
           `${options.remedy ?? REMEDY}\n${IN_PLACE}`,
   );

@@ -180,6 +180,8 @@ export class Uploader {
   upload(signal: AbortSignal, change = (): void => {}): Promise<void> {
     const { archive } = this.#options;
     return this.#inTurn(async () => {
+      // `backup changes` reads the saved catalog, also while the repository is unreachable.
+      archive.save();
       await this.#open();
       change();
       archive.save();

@@ -35,8 +35,9 @@ reload_certificate() {
 }
 
 # The operator reads the volume's free space and size from these variables: see operator/mysql/disk-space.ts.
+# The first takes whole MiB, and with STRICT_ALL_TABLES refuses a value that it would have to round.
 free_space_statement() {
-  stat -f -c 'SET GLOBAL myisam_max_sort_file_size = %a * %S,
+  stat -f -c 'SET GLOBAL myisam_max_sort_file_size = %a * %S DIV 1048576 * 1048576,
     GLOBAL myisam_sort_buffer_size = %b * %S;' /var/lib/mysql 2>/dev/null ||
     echo 'SET GLOBAL myisam_max_sort_file_size = DEFAULT;'
 }

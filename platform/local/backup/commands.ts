@@ -109,6 +109,7 @@ export async function changes(
   options: Scope & { readonly from: number; readonly to: number },
 ): Promise<number> {
   const { data, from, to } = options;
+  await Promise.all(directoriesIn(options).map(uploadLatest));
   // If the data directory exists, open the backup repository only on demand. The repository is
   // rarely needed then, because the directory normally has local copies of the binary logs.
   const openers = isDataDirectory(data)
