@@ -53,6 +53,7 @@ const COMMANDS: Readonly<Record<string, (options: Options) => Promise<number>>> 
       from: Number(from),
       to: Number(to ?? Infinity),
       remedy: REMEDY,
+      flags: ' --target kubernetes -n NAMESPACE',
     });
   },
 };

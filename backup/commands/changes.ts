@@ -45,8 +45,8 @@ export async function suspicionOf(
 ): Promise<string | undefined> {
   const { statement, database = '', payload, from, to } = transaction;
   if (statement !== undefined) {
-    // Omit XA statements, and CREATE … IF NOT EXISTS, which the API service runs at each start.
-    const isHarmless = /^(CREATE [^(]*IF NOT EXISTS|XA )/.test(statement);
+    // Omit XA and FLUSH statements, and CREATE … IF NOT EXISTS, which the API service runs at each start.
+    const isHarmless = /^(CREATE [^(]*IF NOT EXISTS|XA |FLUSH )/.test(statement);
     if (isHarmless || isOfHoldfast(statement, database)) return undefined;
     return (
       summaryOf(statement).slice(0, SHOWN) +
@@ -71,6 +71,8 @@ interface Options {
    * for a local stack.
    */
   readonly remedy?: string;
+  /** The options that select this installation in a suggested command, with a leading space. */
+  readonly flags?: string;
   readonly from: number;
   readonly to: number;
 }
@@ -114,7 +116,7 @@ export async function changes(options: Options): Promise<number> {
     found.length === 0
       ? 'No DDL statements and no bulk updates or deletes were found in the archived binary logs of this period.'
       : 'To restore the data as it was before one of these transactions: ' +
-          `${options.remedy ?? REMEDY}\n${IN_PLACE}`,
+          `${options.remedy ?? REMEDY}\n${IN_PLACE}${options.flags ?? ''}`,
   );
   return EXIT.ok;
 }

@@ -70,7 +70,9 @@ export async function findRestore(
   const isGtid = typeof target === 'object' && 'before' in target;
   const isFuture = typeof target === 'object' && 'at' in target && target.at > Date.now();
   const early = isFuture ? ' That time is in the future, so add the date.' : '';
-  const check = isGtid ? ' Check that the GTID exists, with npx holdfast backup changes.' : early;
+  const check = isGtid
+    ? ' Check with npx holdfast backup changes that the GTID exists, and that its time is in a restorable range.'
+    : early;
   throw new Problem(
     `Cannot restore the data ${wordsOf(target, archived)}: no full backup with ` +
       `continuous binary logs covers that point.${gapNote(archived, target)}${check} ` +
