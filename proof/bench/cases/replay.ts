@@ -57,7 +57,7 @@ async function measure(context: BenchContext): Promise<readonly Row[]> {
   const restoreSeconds = (performance.now() - startMs) / 1000;
   return [
     rowOf('replayed by a whole restore', 'transactions/s', [written.operations / restoreSeconds], {
-      what: 'written',
+      what: 'written by the primary',
       values: [written.perSecond],
       target: ['≥', 3],
     }),
