@@ -94,6 +94,11 @@ const mysql = section({
       'Added to the memory limit of MySQL and backup containers, for connections, large rows and compressed transactions, MiB. A lower value reduces `max_connections`, and limits the size of a transaction if compression is on.',
     ...kubernetes,
   }),
+  shutdownSeconds: integer(600, [20, 86_400], {
+    description:
+      'How long mysqld may take to shut down before it is killed, seconds. It is killed earlier after 20 seconds without disk activity.',
+    needsRestart: true,
+  }),
   slowQueryMs: integer(0, [0, 3_600_000], {
     description: 'Logs statements that take longer than this, milliseconds; 0 disables the log.',
   }),

@@ -233,9 +233,8 @@ function podOf(settings: Settings, isFurtherShard: boolean): V1PodSpec {
   return {
     ...podBasics(settings, 'mysql', USER),
     ...identityOf(settings.restore).spec,
-    // Covers 20 s for a switchover, 2 s to close client connections, 20 s to stop mysqld, and a
-    // margin.
-    terminationGracePeriodSeconds: 120,
+    // Covers 20 s for a switchover, 2 s to close client connections, and a margin.
+    terminationGracePeriodSeconds: settings.mysql.shutdownSeconds + 30,
     ...(initContainers.length === 0 ? {} : { initContainers }),
     hostAliases: [syncProxyAlias(settings)],
     // The kubelet starts containers in this order, so mysqld does not wait for the proxy's image.

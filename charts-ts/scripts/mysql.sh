@@ -40,6 +40,26 @@ on_term() {
 }
 trap on_term TERM INT
 
+# The bytes that mysqld has read from and written to files.
+io_bytes() {
+  bytes=0
+  while read -r counter value; do
+    case $counter in [rw]char:) bytes=$((bytes + value)) ;; esac
+  done <"/proc/$mysqld_pid/io"
+  echo "$bytes"
+} 2>/dev/null
+
+# A large buffer pool takes minutes to flush, and a crash recovery would take longer. The pod's grace
+# period limits the wait. See common/system/io-progress.ts.
+kill_when_stuck() {
+  seconds=0
+  while before=$(io_bytes) && sleep 20 && [ $(($(io_bytes) - before)) -ge 65536 ]; do
+    seconds=$((seconds + 20))
+    say "mysqld is still writing its data after $seconds s"
+  done
+  kill -KILL "$mysqld_pid" 2>/dev/null
+}
+
 # See mysql-close-clients.sh.
 stop_mysqld() {
   say "stopping: closing client connections"
@@ -51,8 +71,7 @@ stop_mysqld() {
     say "closing client connections failed, sending SIGKILL: ${said:-no response within 2 s}"
     kill -KILL "$mysqld_pid"
   fi
-  # Recovery after SIGKILL is fast, and the next start may be waited for.
-  { sleep 20; kill -KILL "$mysqld_pid"; } 2>/dev/null &
+  kill_when_stuck &
   while kill -0 "$mysqld_pid" 2>/dev/null; do wait "$mysqld_pid"; done
   wait "$tee_pid"
   say "mysqld has stopped"

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { watchIo } from './io-progress.ts';
 
 /** Identifies a process uniquely, even if its PID is later reused. */
 export interface Identity {
@@ -206,6 +207,22 @@ export interface Ending {
   readonly ended: Promise<unknown>;
   /** The grace period between the shutdown request and SIGKILL. */
   readonly timeoutMs: number;
+  /** While the process does file I/O, the grace period is renewed, up to this total. */
+  readonly longestMs?: number | undefined;
+  /** Called at each renewal, with the time so far. */
+  readonly onSlow?: (ms: number) => void;
+}
+
+async function untilLate(
+  { pid, timeoutMs, longestMs = 0, onSlow }: Ending,
+  signal: AbortSignal,
+): Promise<void> {
+  const hasWorked = watchIo(pid);
+  await sleep(timeoutMs, undefined, { signal });
+  for (let ms = timeoutMs; ms < longestMs && hasWorked(); ms += timeoutMs) {
+    onSlow?.(ms);
+    await sleep(Math.min(timeoutMs, longestMs - ms), undefined, { signal });
+  }
 }
 
 /**
@@ -214,14 +231,10 @@ export interface Ending {
  * serving.
  * @returns whether the process had to be killed
  */
-export async function endGroup({
-  pid,
-  ask,
-  ended,
-  timeoutMs,
-}: Ending): Promise<'ended' | 'killed'> {
+export async function endGroup(ending: Ending): Promise<'ended' | 'killed'> {
+  const { pid, ask, ended } = ending;
   const timer = new AbortController();
-  const late = sleep(timeoutMs, 'late', { signal: timer.signal }).catch(() => 'late');
+  const late = untilLate(ending, timer.signal).catch(() => undefined);
   const refused = ask(pid).then(
     () => new Promise<never>(() => {}),
     () => 'late',

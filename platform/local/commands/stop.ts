@@ -1,27 +1,30 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../../common/errors/problem.ts';
-import { isAlive, signalProcess } from '../../../common/system/processes.ts';
+import { watchIo } from '../../../common/system/io-progress.ts';
+import { type Identity, isAlive, signalProcess } from '../../../common/system/processes.ts';
 import { EXIT, print } from '../../../common/terminal/command.ts';
 import { plainProgress } from '../../../common/terminal/progress.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { endLeft } from '../stack/bring-up.ts';
 import { pathsIn } from '../stack/layout.ts';
-import { readRecord } from '../supervisor/record.ts';
+import { readRecord, type RecordedProcess } from '../supervisor/record.ts';
 import { notRunning } from './running.ts';
 
 /**
  * How long to wait for the supervisor to exit. It exceeds the sum of all its processes' stop
- * timeouts.
+ * timeouts. It starts again while a member is writing its data.
  */
 const TIMEOUT_MS = 90_000;
+const PROGRESS_MS = 20_000;
 
 /** `holdfast stop`: stops a local stack, or the processes that a killed supervisor left running. */
 export async function stop({ data: dataDir }: { readonly data: string }): Promise<number> {
   // Looks for the supervisor's PID file in every shard's directory, because shard 0 may have
   // stopped before the others.
-  const record = Array.from({ length: storedShards(dataDir) }, (_, shard) =>
+  const records = Array.from({ length: storedShards(dataDir) }, (_, shard) =>
     readRecord(pathsIn(shardDirectory(dataDir, shard)).record),
-  ).find((found) => found !== undefined);
+  ).filter((found) => found !== undefined);
+  const [record] = records;
   if (record === undefined) {
     print(notRunning(dataDir));
     return EXIT.ok;
@@ -33,14 +36,35 @@ export async function stop({ data: dataDir }: { readonly data: string }): Promis
     return EXIT.ok;
   }
   signalProcess(supervisor.pid, 'SIGTERM');
-  const deadline = performance.now() + TIMEOUT_MS;
+  await untilStopped(
+    supervisor,
+    records.flatMap(({ processes }) => processes),
+  );
+  print('All processes have stopped.');
+  return EXIT.ok;
+}
+
+async function untilStopped(
+  supervisor: Identity,
+  processes: readonly RecordedProcess[],
+): Promise<void> {
+  const members = processes
+    .filter(({ kind }) => kind === 'mysql')
+    .map((member) => ({ member, hasWorked: watchIo(member.pid) }));
+  let movedAt = performance.now();
+  let checkedAt = movedAt;
   while (isAlive(supervisor)) {
-    if (performance.now() > deadline)
+    const now = performance.now();
+    if (now - checkedAt > PROGRESS_MS) {
+      checkedAt = now;
+      const busy = members.filter(({ member, hasWorked }) => hasWorked() && isAlive(member));
+      if (busy.length > 0) movedAt = now;
+      for (const { member } of busy) print(`${member.name} is still writing its data.`);
+    }
+    if (now - movedAt > TIMEOUT_MS)
       throw new Problem(stillRuns(supervisor.pid), { code: 'STOP_FAILED' });
     await sleep(100);
   }
-  print('All processes have stopped.');
-  return EXIT.ok;
 }
 
 const stillRuns = (pid: number): string =>

@@ -7,6 +7,7 @@ export const SUPERVISOR_EVENTS = {
   PROCESS_RESTARTED: 'A restarted process is responding again.',
   PROCESS_START_FAILED: 'A process could not be started.',
   PROCESS_UNRESPONSIVE: 'A process stopped responding to health checks and is killed.',
+  PROCESS_STOP_SLOW: 'A MySQL member takes long to shut down, but makes progress.',
   PROCESS_STOP_TIMEOUT: 'A process did not shut down cleanly and was killed.',
   ...HEALTH_EVENTS,
   PROCESS_REPAIRED:

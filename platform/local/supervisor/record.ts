@@ -74,7 +74,7 @@ export function runningRecord(path: string): SupervisorRecord | undefined {
 }
 
 /** How a process is stopped, as in its {@link ProcessSpec}. */
-export type HowToStop = Partial<Pick<ProcessSpec, 'askToStop' | 'stopTimeoutMs'>>;
+export type HowToStop = Partial<Pick<ProcessSpec, 'askToStop' | 'stopTimeoutMs' | 'longestStopMs'>>;
 
 /**
  * Stops the orphans of a killed supervisor, in the order of a normal shutdown. An unrelated process
@@ -93,10 +93,12 @@ export async function endLeftovers(
       ofKind.map(async (process) => {
         if (!isAlive(process)) return endWorkers(process);
         onEnd(process);
-        const { askToStop: ask = sendSigterm, stopTimeoutMs: timeoutMs = 10_000 } = how(
-          process.name,
-        );
-        await endGroup({ pid: process.pid, ask, ended: untilGone(process), timeoutMs });
+        const {
+          askToStop: ask = sendSigterm,
+          stopTimeoutMs: timeoutMs = 10_000,
+          longestStopMs: longestMs,
+        } = how(process.name);
+        await endGroup({ pid: process.pid, ask, ended: untilGone(process), timeoutMs, longestMs });
       }),
     );
   }

@@ -157,6 +157,8 @@ export interface ProcessSpec {
    * SIGKILL.
    */
   readonly stopTimeoutMs: number;
+  /** While a stopping process does file I/O, its timeout is renewed, up to this total. */
+  readonly longestStopMs?: number;
   /** The readiness probe. Once it passes, the process's state is `running`. */
   readonly ready: Probe;
   /** The liveness probe. Without it, the process is never killed for being unresponsive. */

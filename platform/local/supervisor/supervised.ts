@@ -89,12 +89,22 @@ export class Supervised {
     clearTimeout(this.#pause);
     this.#preparing.abort();
     if (this.#run === undefined) return this.#over;
-    const { askToStop: ask = sendSigterm, stopTimeoutMs: timeoutMs } = this.spec;
-    const how = await endGroup({ pid: this.#run.pid, ask, ended: this.#over, timeoutMs });
+    const {
+      askToStop: ask = sendSigterm,
+      stopTimeoutMs: timeoutMs,
+      longestStopMs: longestMs,
+    } = this.spec;
+    let allowedMs = timeoutMs;
+    const onSlow = (ms: number): void => {
+      allowedMs = Math.min(ms + timeoutMs, longestMs ?? Infinity);
+      this.#listener.onEvent('PROCESS_STOP_SLOW', `is still writing its data after ${ms / 1000} s`);
+    };
+    const { pid } = this.#run;
+    const how = await endGroup({ pid, ask, ended: this.#over, timeoutMs, longestMs, onSlow });
     if (how === 'ended') return;
     this.#listener.onEvent(
       'PROCESS_STOP_TIMEOUT',
-      `did not stop within ${timeoutMs / 1000} s and was killed`,
+      `did not stop within ${allowedMs / 1000} s and was killed`,
     );
   }
 

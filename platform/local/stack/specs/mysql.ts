@@ -1,6 +1,7 @@
 import { LOOPBACK } from '../../../../common/names.ts';
 import { CACHE_DIR } from '../../../../common/paths.ts';
 import type { Program } from '../../../../common/system/run.ts';
+import { DEFAULTS } from '../../../../config/settings.ts';
 import { defaultZoneStatements } from '../../../../servers/mysql/default-time-zone.ts';
 import { memberDirectory } from '../../../../servers/mysql/files.ts';
 import type { UserOptions } from '../../../../servers/mysql/options.ts';
@@ -26,12 +27,14 @@ export function mysqlStop(
   mysql: Program,
   adminPort: number,
   { mysql: { supervisor: password } }: Secrets,
-): Pick<ProcessSpec, 'beforeRestart' | 'askToStop' | 'stopTimeoutMs'> {
+  shutdownSeconds: number = DEFAULTS.mysql.shutdownSeconds,
+): Pick<ProcessSpec, 'beforeRestart' | 'askToStop' | 'stopTimeoutMs' | 'longestStopMs'> {
   const access = { mysql, adminPort, password };
   return {
     beforeRestart: () => drainReaders(access),
     askToStop: (pid) => askMysqldToEnd(access, pid),
     stopTimeoutMs: 20_000,
+    longestStopMs: shutdownSeconds * 1000,
   };
 }
 
@@ -89,7 +92,7 @@ export function mysqlSpec(parts: StackDependencies, index: number): ProcessSpec 
     version: `MySQL ${mysqld.version}`,
     logFile: pathsIn(dataDir).log(name),
     otherLogs: [settings.slowLog.file],
-    ...mysqlStop(mysql, settings.adminPort, secrets),
+    ...mysqlStop(mysql, settings.adminPort, secrets, config.settings.mysql.shutdownSeconds),
     ready: { port: settings.adminPort },
     restartCodes: [RESTART_CODE],
     recovery: repairOf(parts, index),
