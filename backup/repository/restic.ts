@@ -31,6 +31,8 @@ export interface ResticOptions extends Pick<RunOptions, 'cwd' | 'signal' | 'onLi
  * a second to a minute, and would hide the cause for that long. These take about 7 s and 2 min.
  */
 const MAX_FAILURES = { short: 4, long: 8 } as const;
+/** restic ignores SIGTERM while a system call blocks. This leaves it time to remove its lock. */
+const KILL_AFTER_MS = 15_000;
 const RETRY = /^(.*) returned error, retrying after \S+: (.*)/;
 
 /** Reads `.env` each time, because it may have the storage backend's rotated credentials. */
@@ -81,6 +83,7 @@ export async function runRestic(
       env,
       signal,
       onErrorLine,
+      killAfterMs: KILL_AFTER_MS,
     });
     // `forget` and `prune` exit with 0 even if they cannot delete a file.
     if (/^unable to remove/m.test(output.stderr))

@@ -50,7 +50,10 @@ async function lock(location: string): Promise<() => Promise<unknown>> {
   const ended = once(child, 'exit');
   after(() => child.kill('SIGKILL'));
   await waitFor('the lock', async () => countIn(location, 'locks') > 0, 60_000);
-  return () => (child.kill('SIGINT') ? ended : Promise.resolve());
+  return () => {
+    child.stdin.end();
+    return ended;
+  };
 }
 
 test(

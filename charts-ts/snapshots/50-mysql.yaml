@@ -350,7 +350,7 @@ spec:
         runAsUser: 999
         seccompProfile:
           type: RuntimeDefault
-      terminationGracePeriodSeconds: 120
+      terminationGracePeriodSeconds: 630
       topologySpreadConstraints:
         - labelSelector:
             matchLabels:

@@ -34,6 +34,8 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** Ends the program with SIGTERM. */
   readonly signal?: AbortSignal;
+  /** How long after that SIGTERM the program gets SIGKILL. Default: never. */
+  readonly killAfterMs?: number;
   /** Text for the standard input, which is empty otherwise. */
   readonly input?: string;
   /** Called with each line of stdout. If this is set, only the tail of stdout is captured. */
@@ -69,7 +71,7 @@ const TAIL = 65_536;
  */
 export function run(argv: readonly string[], options: RunOptions = {}): Promise<Output> {
   const [program = '', ...args] = argv;
-  const { input = '', env, onLine, onErrorLine, ...others } = options;
+  const { input = '', env, onLine, onErrorLine, killAfterMs, ...others } = options;
   return new Promise((resolve, reject) => {
     const all = { ...process.env, LC_ALL: 'C', ...env };
     const child = spawn(program, args, { stdio: 'pipe', env: all, ...others });
@@ -82,6 +84,7 @@ export function run(argv: readonly string[], options: RunOptions = {}): Promise<
     if (onLine !== undefined) createInterface(child.stdout).on('line', onLine);
     if (onErrorLine !== undefined) createInterface(child.stderr).on('line', onErrorLine);
     child.on('error', (cause) => {
+      if (killAfterMs !== undefined) setTimeout(() => child.kill('SIGKILL'), killAfterMs).unref();
       reject(new RunError(`Running ${program} failed: ${cause.message}`, '', { cause }));
     });
     child.on('close', (code, signal) => {

@@ -34,6 +34,7 @@ export const STEPS: readonly Step[] = [
   bench('--pairs 20 --seconds 2', 'flow-control-cost'),
   bench('--pairs 3 --seconds 2 --gigabytes 1', 'recovery'),
   bench('--pairs 1 --gigabytes 1', 'large-database'),
+  bench('--pairs 1 --seconds 600 --gigabytes 0.5', 'replay'),
   bench('--pairs 5 --gigabytes 5', 'migration'),
   bench('--pairs 3', 'migration-pause'),
 ];

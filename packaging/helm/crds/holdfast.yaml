@@ -183,6 +183,9 @@ spec:
                     burstMemoryMiB:
                       description: "Added to the memory limit of MySQL and backup containers, for connections, large rows and compressed transactions, MiB. A lower value reduces `max_connections`, and limits the size of a transaction if compression is on. Default: 3328."
                       type: integer
+                    shutdownSeconds:
+                      description: "How long mysqld may take to shut down before it is killed, seconds. It is killed earlier after 20 seconds without disk activity. Default: 600."
+                      type: integer
                     slowQueryMs:
                       description: "Logs statements that take longer than this, milliseconds; 0 disables the log. Default: 0."
                       type: integer
