@@ -41,6 +41,8 @@ export class Publisher {
   readonly #replace: boolean;
   /** The triggers that move into place with their tables. */
   readonly #attached = new Set<StoredObject>();
+  /** The target databases that did not exist before. */
+  readonly #created = new Set<string>();
 
   /** @param objects the stored objects, in the creation order that rehearse() found */
   constructor(workspace: Workspace, objects: readonly StoredObject[], replace: boolean) {
@@ -109,6 +111,7 @@ export class Publisher {
     for (const { source, target } of this.#workspace.plan.databases.values()) {
       const found = await collationOf(target);
       const wanted = await collationOf(this.#workspace.staging(source));
+      if (found === undefined) this.#created.add(target);
       const verb = found === undefined ? 'CREATE DATABASE IF NOT EXISTS' : 'ALTER DATABASE';
       if (found !== wanted) await session.query(`${verb} ${quoted(target)} COLLATE '${wanted}'`);
     }
@@ -239,13 +242,31 @@ export class Publisher {
     return [{ ...definerClause, text }];
   }
 
+  /**
+   * Returns the database's collation and the one to create an object under, if they differ. Changing
+   * it locks all tables of the database, so a database that is in use is left alone.
+   */
+  async #collationsFor(session: DumpSession, object: StoredObject): Promise<readonly string[]> {
+    const { plan } = this.#workspace;
+    const { collation, database, name } = object;
+    if (collation === undefined) return [];
+    const [[current = ''] = []] = await session.query('SELECT @@collation_database');
+    if (current === collation) return [];
+    if (this.#created.has(plan.database(database).target)) return [current, collation];
+    plan.notes.add(
+      `Warning: text variables without their own character set now have the database's collation ${current} instead of ${collation} in`,
+      name,
+    );
+    return [];
+  }
+
   async #define(session: DumpSession, object: StoredObject): Promise<void> {
     const { plan } = this.#workspace;
-    const { type, database, settings, collation } = object;
+    const { type, database, settings } = object;
     await session.use(plan.database(database).target);
     const sql = requalified(object, (name) => databaseOf(plan, name)?.target);
     const edits = this.#definerOf(object);
-    const [[current] = []] = collation ? await session.query('SELECT @@collation_database') : [];
+    const [current, collation] = await this.#collationsFor(session, object);
     // MySQL discards a new event whose time has passed, so a restore turns the session's clock back.
     const isBackdated = plan.isRestore && type === 'EVENT';
     if (isBackdated) await session.query('SET timestamp = 1');

@@ -8,7 +8,9 @@ import type { DumpSession } from './session.ts';
 import type { Workspace } from './workspace.ts';
 
 const ER_DBACCESS_DENIED = 1044;
+const ER_VIEW_INVALID = 1356;
 const NO_SUCH_FUNCTION = new Set([1305, 1630]);
+const LOCK_ERRORS = new Set([1205, 1213]);
 const ORDER = ['FUNCTION', 'PROCEDURE', 'VIEW', 'TRIGGER', 'EVENT'];
 
 /**
@@ -50,13 +52,13 @@ export async function rehearse(
     }
     for (const [object, cause] of failed.size === pending.length ? failed : []) {
       const { line, type, database, name } = object;
-      if (plan.isRestore && type === 'VIEW') {
-        plan.notes.add('Warning: skipped views that are not valid', name);
+      const reason = cause.message.replaceAll(workspace.staging(database), database);
+      if (plan.isRestore && type === 'VIEW' && !LOCK_ERRORS.has(cause.errno)) {
+        plan.notes.add(`Warning: skipped the view ${name}, which cannot be created: ${reason}`);
         plan.database(database).objects.delete(`VIEW ${name}`);
         failed.delete(object);
         continue;
       }
-      const reason = cause.message.replaceAll(workspace.staging(database), database);
       const remedy = NO_SUCH_FUNCTION.has(cause.errno)
         ? 'Dump with --routines'
         : 'Correct or remove it';
@@ -99,6 +101,11 @@ async function createStandIns(
   workspace: Workspace,
   existing: Existing,
 ): Promise<void> {
+  // In a restore, an existing view can be invalid until its table is back.
+  const ignoreInvalid = (error: unknown): void => {
+    const isInvalid = error instanceof SqlError && error.errno === ER_VIEW_INVALID;
+    if (!isInvalid || !workspace.plan.isRestore) throw error;
+  };
   const named = new Set(workspace.plan.objects.flatMap((object) => [...namesIn(object).all]));
   for (const { source, target, tables, objects } of workspace.plan.databases.values()) {
     for (const [type, , found] of existing.in(target)) {
@@ -107,7 +114,8 @@ async function createStandIns(
       const standIn = qualified(workspace.staging(source), name);
       const real = qualified(target, name);
       if (type === 'TABLE') await session.query(`CREATE TABLE ${standIn} LIKE ${real}`);
-      if (type === 'VIEW') await session.query(`CREATE VIEW ${standIn} AS SELECT * FROM ${real}`);
+      if (type === 'VIEW')
+        await session.query(`CREATE VIEW ${standIn} AS SELECT * FROM ${real}`).catch(ignoreInvalid);
       if (type !== 'FUNCTION') continue;
       const parameters = await session.query(`SELECT CONCAT('p', ordinal_position, ' TEXT')
         FROM information_schema.parameters WHERE routine_type = 'FUNCTION' AND ordinal_position > 0

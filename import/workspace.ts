@@ -86,6 +86,13 @@ export class Workspace {
     };
   }
 
+  /** Whether a restored object belonged to the account of an import, and so needs {@link owner}. */
+  get #needsOwner(): boolean {
+    return this.plan.objects.some(({ definerClause }) =>
+      definerClause?.text.includes('holdfast_definer_'),
+    );
+  }
+
   get #databases(): readonly DatabasePlan[] {
     return [...this.plan.databases.values()];
   }
@@ -150,7 +157,7 @@ export class Workspace {
   async grant(root: Root, existing: Existing): Promise<void> {
     const grants = this.#grants(existing);
     const ofOwner = grants.flatMap(([privileges, database, user]): Grant[] =>
-      user === this.definer.user && user !== this.owner && !STAGING_DATABASE.test(database)
+      user === this.definer.user && this.#needsOwner && !STAGING_DATABASE.test(database)
         ? [[privileges, database, this.owner]]
         : [],
     );
@@ -162,7 +169,7 @@ export class Workspace {
     const definer = this.definer.user;
     const { plan } = this;
     const neighbors = [...plan.qualifiers()].filter((name) => existing.find('DATABASE', name));
-    for (const name of plan.keepsDefiners ? [] : neighbors)
+    for (const name of plan.keepsDefiners && !this.#needsOwner ? [] : neighbors)
       plan.notes.add(
         "The dump's views, routines, triggers and events were granted access to the other databases that they reference",
         name,

@@ -205,7 +205,7 @@ slowTest(
     const output = await stack.output(...restore);
     for (const note of [
       /Restored as disabled.*nightly/,
-      /not valid: invalid/,
+      /skipped the view invalid, which cannot be created/,
       /definers: author@elsewhere/,
     ])
       assert.match(output, note);

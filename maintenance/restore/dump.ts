@@ -4,6 +4,7 @@ import { storedName } from '../../common/mysql/stored-names.ts';
 import { bytesOf } from '../../common/sql/latin1.ts';
 import { literal, quoted } from '../../common/sql/quote.ts';
 import { printable } from '../../common/terminal/printable.ts';
+import type { Progress } from '../../common/terminal/progress.ts';
 import { nearest } from '../../config/suggest.ts';
 import { droppedDefaults } from '../../migrate/copy/dropped-defaults.ts';
 import { readDatabases, readObjects, type SchemaObject } from '../../migrate/copy/objects.ts';
@@ -38,11 +39,14 @@ const notFound = (what: string, similar?: string): Problem =>
 async function select(
   reader: MigrationSession,
   { database, table, isCopy, existing }: ExportRequest,
+  progress: Progress,
 ): Promise<readonly SchemaObject[]> {
   const all = await readObjects(reader, [database], 'SYSTEM', {
     onProgress: () => undefined,
-    onError: (_type, _path, error) => {
-      if (table === undefined) throw error;
+    onError: (type, path, error) => {
+      if (table !== undefined) return;
+      if (type !== 'VIEW') throw error;
+      progress.done('Warning', `skipped the view ${path}, which cannot be read. ${error.message}`);
     },
   });
   const triggers = await reader.query<{ name: string; owner: string }>(
@@ -64,7 +68,7 @@ async function* tableText(
   reader: MigrationSession,
   table: SchemaObject,
   { isCopy, newTable }: ExportRequest,
-  report: (text: string) => void,
+  progress: Progress,
 ): AsyncGenerator<string> {
   const sql = isCopy ? definitionOfCopy(table.sql, newTable) : table.sql;
   for (const statement of [sql, droppedDefaults(sql) ?? []].flat()) yield `${statement};\n`;
@@ -73,7 +77,7 @@ async function* tableText(
     for (const statement of batch.statements(quoted(newTable ?? table.name)))
       yield `${statement};\n`;
     rows += batch.rows;
-    report(`reading ${table.name}: ${rows.toLocaleString('en-US')} rows`);
+    progress.busy('Backup', `reading ${table.name}: ${rows.toLocaleString('en-US')} rows`);
   }
 }
 
@@ -100,7 +104,7 @@ DELIMITER ${delimiter}\n${sql}\n${delimiter}\nDELIMITER ;\n`;
 export async function* dumpText(
   reader: MigrationSession,
   given: ExportRequest,
-  report: (text: string) => void,
+  progress: Progress,
 ): AsyncGenerator<string> {
   await reader.query(READ_SETTINGS);
   await reader.query('START TRANSACTION');
@@ -108,7 +112,7 @@ export async function* dumpText(
   const request = { ...given, table: given.table && storedName(given.table, isLowerCase) };
   const [database] = await readDatabases(reader, [request.database]);
   if (database === undefined) throw notFound(`database ${request.database}`);
-  const objects = await select(reader, request);
+  const objects = await select(reader, request, progress);
   if (request.table !== undefined && objects.length === 0) {
     const names = (await tablesOf(reader, [database.name])).map((table) => table.name);
     throw notFound(`table ${database.name}.${request.table}`, nearest(request.table, names));
@@ -116,7 +120,7 @@ export async function* dumpText(
   const name = bytesOf(quoted(database.name));
   yield `${HEADER}CREATE DATABASE IF NOT EXISTS ${name} COLLATE ${database.collation};\nUSE ${name};\n`;
   for (const object of objects) {
-    if (object.type === 'TABLE') yield* tableText(reader, object, request, report);
+    if (object.type === 'TABLE') yield* tableText(reader, object, request, progress);
     else yield objectText(object);
   }
   yield FOOTER;

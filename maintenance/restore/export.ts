@@ -69,7 +69,7 @@ export async function exportFromBackup(
   );
   async function* bytes(): AsyncGenerator<Buffer> {
     using reader = await MigrationSession.open(server, signal);
-    for await (const text of dumpText(reader, request, report)) yield Buffer.from(text, 'latin1');
+    for await (const text of dumpText(reader, request, progress)) yield Buffer.from(text, 'latin1');
   }
   removeLeftExports(directory);
   try {
