@@ -99,6 +99,10 @@ const mysql = section({
       'How long mysqld may take to shut down before it is killed, seconds. It is killed earlier after 20 seconds without disk activity.',
     needsRestart: true,
   }),
+  warmUpSeconds: integer(600, [0, 86_400], {
+    description:
+      'How long a rolling restart waits for a restarted replica to reload its buffer pool, seconds. 0: it does not wait.',
+  }),
   slowQueryMs: integer(0, [0, 3_600_000], {
     description: 'Logs statements that take longer than this, milliseconds; 0 disables the log.',
   }),

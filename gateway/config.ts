@@ -69,6 +69,12 @@ const SETTINGS = {
     meaning: 'target time for a replica to take over; 0 turns flow control off',
     fallback: 2,
   },
+  warmingPercent: {
+    variable: 'GATEWAY_WARMING_PERCENT',
+    parse: integer({ min: 0, max: 100 }),
+    meaning: 'percentage of reads that are repeated on cold replicas; 0 turns warming off',
+    fallback: 20,
+  },
   tags: {
     variable: 'GATEWAY_GTID_TAGS',
     parse: oneOf(['yes', 'no']),

@@ -42,6 +42,7 @@ export interface GatewayMetrics {
   readonly throttling: Gauge<'shard'>;
   readonly throttledSessions: Gauge<'shard'>;
   readonly throttledSeconds: Counter<'shard'>;
+  readonly warmingReads: Counter<'shard'>;
 }
 
 export function createMetrics(): GatewayMetrics {
@@ -96,6 +97,10 @@ export function createMetrics(): GatewayMetrics {
     }),
     throttledSeconds: new Counter({
       ...named('throttled_seconds_total', 'Sum of the delays of flow control'),
+      labelNames: ['shard'],
+    }),
+    warmingReads: new Counter({
+      ...named('warming_reads_total', 'Reads that were repeated on a replica to keep it warm'),
       labelNames: ['shard'],
     }),
     refusedLogins: new Counter(named('refused_logins_total', 'Logins that were refused')),

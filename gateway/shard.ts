@@ -19,6 +19,7 @@ import type { Context } from './session/context.ts';
 import { SwitchoverDrain } from './switchover.ts';
 import { Tags } from './tags/tags.ts';
 import { Tickets } from './tags/tickets.ts';
+import { Warmer } from './warming/warmer.ts';
 
 const RETRY_MS = 50;
 const PRIMARY_MS = 1000;
@@ -91,6 +92,12 @@ export class Shard {
         ...options,
         shard,
         targetMs: () => config().flowControlSeconds * 1000,
+      }),
+      warmer: new Warmer({
+        ...options,
+        shard,
+        catalog: () => this.context.programs.catalog,
+        percent: () => config().warmingPercent,
       }),
       detached,
       failovers: new FailoverCounts(topology),

@@ -55,6 +55,19 @@ export function whyNotHealthy(operator: OperatorView | null, except?: string): s
   return reason ?? 'the cluster is degraded';
 }
 
+/**
+ * Describes a replica that is reloading its buffer pool after a restart, and would be a slow primary.
+ * @param except a member that need not be warm
+ */
+export function whyNotWarm(operator: OperatorView | null, except?: string): string | undefined {
+  const cold = operator?.members.find(
+    ({ name, role, reloadedPercent }) =>
+      name !== except && role === 'replica' && typeof reloadedPercent === 'number',
+  );
+  const percent = 10 * Math.floor((cold?.reloadedPercent ?? 0) / 10);
+  return cold && `${cold.name} is reloading its buffer pool (${percent}%)`;
+}
+
 /** Names the first process that is not running; undefined if all are running. */
 export function whyNotRunning(processes: readonly ObservedProcess[]): string | undefined {
   const down = processes.find(({ state }) => state !== 'running');

@@ -1,4 +1,4 @@
-import { whyNotHealthy, whyNotRunning } from './health.ts';
+import { whyNotHealthy, whyNotRunning, whyNotWarm } from './health.ts';
 import type { Observation, Unit } from './installation.ts';
 import { wait, type Wait } from './operation.ts';
 
@@ -9,7 +9,7 @@ export type RestartAction<U extends Unit = Unit> =
 /**
  * Returns the next step of a rolling restart. Units (processes or pods) restart one at a time, and
  * only while MySQL is healthy and the other units of the same kind are running. The primary
- * restarts last, after a switchover.
+ * restarts last, after a switchover. Both wait for the replicas that are reloading their buffer pools.
  * @param pending the units that still need a restart, in order
  * @returns undefined when nothing is pending
  */
@@ -28,6 +28,8 @@ export function nextRestart<U extends Unit>(
   const reason = isHarmless ? undefined : (whyNotHealthy(operator) ?? whyNotRunning(peers));
   if (reason !== undefined) return wait(reason);
   const unit = pending.find(({ kind, name }) => kind === first.kind && name !== operator?.primary);
+  const cold = first.kind === 'mysql' ? whyNotWarm(operator, unit?.name) : undefined;
+  if (cold !== undefined) return wait(cold);
   return unit === undefined
     ? { kind: 'switch over', reason: `switching the primary over from ${first.name}` }
     : { kind: 'restart', unit, reason: `updating ${unit.name}` };

@@ -9,6 +9,7 @@ import type { Login, OpenSession } from './mysql/session.ts';
 import { ClusterWatch } from './observe/cluster.ts';
 import { StandstillReport } from './observe/standstill.ts';
 import type { Clock, Platform, Tally } from './ports.ts';
+import { WarmthMonitor } from './warmth/monitor.ts';
 
 /** The operator's external dependencies. The simulation supplies its own implementations. */
 export interface Surroundings {
@@ -65,6 +66,7 @@ export function assemble({
     clock,
     locks,
     watch,
+    warmth: new WarmthMonitor(() => watch.known()),
     journal,
     tally,
     controls,

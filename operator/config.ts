@@ -38,6 +38,12 @@ const COMMON = {
     meaning: 'whether a backup process archives the binary logs: on or off',
     fallback: 'off',
   },
+  warmUpSeconds: {
+    variable: 'WARM_UP_SECONDS',
+    parse: integer({ min: 0, max: 86_400 }),
+    meaning: 'how long planned changes wait for a restarted replica to reload its buffer pool',
+    fallback: 600,
+  },
   logLevel: {
     variable: 'LOG_LEVEL',
     parse: oneOf(LOG_LEVELS),

@@ -94,7 +94,8 @@ export class ControlLoop {
   /** Returns the current observation of the cluster, without polling. */
   observe(): ClusterObservation {
     const own = { work: this.repairs.work, switchover: this.#switchover };
-    return this.#writers.addTo(this.#context.watch.observe(own));
+    const { watch, warmth } = this.#context;
+    return this.#writers.addTo({ ...watch.observe(own), cold: warmth.cold });
   }
 
   /**

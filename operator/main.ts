@@ -30,7 +30,8 @@ const STOP_MS = 5000;
 async function main(config: OperatorConfig): Promise<void> {
   const log = pino({ name: config.name, level: config.logLevel }, new LogOutput());
   const host = await hostOf(config, log);
-  const operator = startOperator({ name: config.name, host, log });
+  const { name, warmUpSeconds } = config;
+  const operator = startOperator({ name, host, log, warmUpSeconds });
   operator.server.listen(config.port, config.host);
   await once(operator.server, 'listening');
   log.info(

@@ -14,6 +14,7 @@ import { expectedFailoverSeconds } from './diagnose/failover-time.ts';
 import { expiryGauges } from './expiry/metrics.ts';
 import type { Tally } from './ports.ts';
 import { volumeGauges } from './volumes/metrics.ts';
+import { warmthGauges } from './warmth/metrics.ts';
 
 const PREFIX = 'holdfast_operator_';
 
@@ -93,6 +94,7 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     tableGauges,
     expiryGauges,
     volumeGauges,
+    warmthGauges,
   ].map((gauges) => gauges(registers));
   return {
     registry,

@@ -82,13 +82,15 @@ export interface OperatorOptions {
   readonly name: string;
   readonly host: Host;
   readonly log: Logger;
+  /** How long planned changes wait for a replica to reload its buffer pool. Default: 0. */
+  readonly warmUpSeconds?: number;
 }
 
 /**
  * Starts an operator, which polls the members. The operator makes changes only once it holds the
  * leader election locks on a quorum of members.
  */
-export function startOperator({ name, host, log }: OperatorOptions): Operator {
+export function startOperator({ name, host, log, warmUpSeconds = 0 }: OperatorOptions): Operator {
   const { platform, passwords } = host;
   const access = accessOf(host);
   const metrics: Metrics = createMetrics(() => snapshotOf({ context, loop, diagnostics, expiry }));
@@ -123,6 +125,7 @@ export function startOperator({ name, host, log }: OperatorOptions): Operator {
     token: operatorToken(passwords.operator),
   });
   diagnostics.start(access, stopped.signal);
+  context.warmth.start(access, platform, warmUpSeconds, stopped.signal);
   new LostGateways(context).start(access, stopped.signal);
   void expiry.run(CLOCK, stopped.signal);
   context.watch.start();

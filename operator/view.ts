@@ -5,9 +5,10 @@ import type { KeylessTable } from './decide/inspection.ts';
 import type { Applying } from './diagnose/applying.ts';
 import type { MemberDiagnosis } from './diagnose/diagnosis.ts';
 import type { EventDetails } from './journal.ts';
+import type { Warmth } from './warmth/monitor.ts';
 
 /** A MySQL member in the operator's status. Most fields are missing while the operator starts. */
-export interface MemberView {
+export interface MemberView extends Partial<Warmth> {
   readonly name: string;
   readonly role: string;
   /**

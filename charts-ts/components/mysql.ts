@@ -205,6 +205,7 @@ const containerOf = (settings: Settings): V1Container => ({
   command: ['sh', `${SETTINGS_PATH}/mysql.sh`],
   env: [
     ...environmentOf(settings),
+    variable('WARM_UP_SECONDS', settings.mysql.warmUpSeconds),
     ...readinessAccess(settings, 'write').env,
     ...optionsOf(settings),
   ],

@@ -97,6 +97,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   membersVariable(settings),
   syncProxiesVariable(settings),
   variable('BACKUPS', settings.backup.repository === '' ? 'off' : 'on'),
+  variable('WARM_UP_SECONDS', settings.mysql.warmUpSeconds),
   // These variables are optional, because the passwords do not exist until the operator's first
   // start generates them. On later starts, the variables let the operator run without the
   // Kubernetes API server.

@@ -1,5 +1,6 @@
 # Readiness of a MySQL pod. It is ready as a primary that takes writes, or as a replica that lets
-# clients in, is connected, can acknowledge, and is less than a second behind.
+# clients in, is connected, can acknowledge, and is less than a second behind. For WARM_UP_SECONDS
+# after its start, a replica must also have reloaded its buffer pool.
 # The caller loads mysql-client.sh first.
 
 # Returns "ready", or the reason why not. Both times are from the primary's clock.
@@ -25,7 +26,14 @@ readiness_query="SELECT CASE
     WHERE c.channel_name = '' AND w.at > '1970-01-02'
       AND NOT GTID_SUBSET(c.received_transaction_set, @@GLOBAL.gtid_executed)
   ) > 1000000 THEN 'replication lag exceeds 1 second'
-  ELSE 'ready' END;"
+  ELSE IFNULL((
+    SELECT CONCAT('reloading the buffer pool (', 10 * FLOOR(IF(l.variable_value LIKE 'Loading %', 0,
+      10 * REGEXP_SUBSTR(l.variable_value, '[0-9]+') / REGEXP_SUBSTR(l.variable_value, '[0-9]+', 1, 2))), '%)')
+    FROM performance_schema.global_status l
+    WHERE l.variable_name = 'Innodb_buffer_pool_load_status' AND l.variable_value LIKE 'Load%' AND (
+      SELECT variable_value FROM performance_schema.global_status
+      WHERE variable_name = 'Uptime') < ${WARM_UP_SECONDS:-0}
+  ), 'ready') END;"
 
 # New connections get a renewed certificate. The others stay.
 reload_certificate() {

@@ -84,6 +84,10 @@ export const gateway = section({
     description:
       'The gateway slows the sessions that write most, so that a replica can take over within this time, seconds. 0 turns flow control off.',
   }),
+  warmingPercent: integer(20, [0, 100], {
+    description:
+      "The percentage of the write port's reads that the gateway repeats on the replicas, to keep their buffer pools warm. 0 turns warming off.",
+  }),
   tls: section({
     certificate: text('', {
       description:
@@ -115,6 +119,7 @@ export const liveVariables = (settings: Settings): Readonly<Record<string, strin
   LOG_LEVEL: settings.logLevel,
   GATEWAY_STALE_READ_SECONDS: String(settings.gateway.staleReadSeconds),
   GATEWAY_FLOW_CONTROL_SECONDS: String(settings.gateway.flowControlSeconds),
+  GATEWAY_WARMING_PERCENT: String(settings.gateway.warmingPercent),
   GATEWAY_GTID_TAGS: settings.mysql.binlogCompatibility ? 'no' : 'yes',
 });
 

@@ -139,6 +139,11 @@ export class Wire {
     return new Promise(this.#onWake);
   }
 
+  /** Leaves further data in the kernel until the next {@link arrival}. */
+  pauseUntilRead(): void {
+    this.#socket.pause();
+  }
+
   /** Resumes a paused socket once at most HIGH_WATER_BYTES are unread. */
   resumeIfRead(): void {
     if (this.#isPaused && this.inbox.length <= HIGH_WATER_BYTES) this.#resume();

@@ -19,6 +19,7 @@ import type { FreshReplicas } from '../replicas.ts';
 import type { SwitchoverDrain } from '../switchover.ts';
 import type { Tags } from '../tags/tags.ts';
 import type { Tickets } from '../tags/tickets.ts';
+import type { Warmer } from '../warming/warmer.ts';
 
 /** The dependencies that all sessions of one gateway on one shard share. */
 export interface Context {
@@ -48,6 +49,7 @@ export interface Context {
   readonly dependentTables: DependentTables;
   readonly switchover: SwitchoverDrain;
   readonly flow: FlowControl;
+  readonly warmer: Warmer;
   readonly metrics: GatewayMetrics;
   readonly log: Log;
 }

@@ -1,6 +1,6 @@
 import { compareSeries, seriesOf } from '../../common/mysql/series.ts';
 import type { MemberView } from '../../operator/view.ts';
-import { primaryIn, whyNotHealthy, whyNotReady } from '../health.ts';
+import { primaryIn, whyNotHealthy, whyNotReady, whyNotWarm } from '../health.ts';
 import type { Observation, Release, Upgrade } from '../installation.ts';
 import { wait, type Decision } from '../operation.ts';
 import type { Outcome } from '../record.ts';
@@ -92,6 +92,8 @@ function nextMember(
   if (unhealthy !== undefined) return failedStart(status, upgrade) ?? wait(unhealthy);
   if (first === undefined || last === undefined)
     return { kind: 'finish', reason: `upgrade: making MySQL ${series} the installed release` };
+  const cold = whyNotWarm(operator, last.name);
+  if (cold !== undefined) return wait(cold);
   if (last.role !== 'primary') {
     const reason = `${last.name}: restarting with MySQL ${series}, which upgrades its data`;
     return { kind: 'upgrade', member: last.name, reason };

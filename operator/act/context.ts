@@ -6,6 +6,7 @@ import type { Locks } from '../mysql/locks.ts';
 import { NotLeadingError } from '../mysql/member-lock.ts';
 import type { ClusterWatch } from '../observe/cluster.ts';
 import type { Clock, Platform, Tally } from '../ports.ts';
+import type { WarmthMonitor } from '../warmth/monitor.ts';
 
 /** The dependencies and shared state of all failover and repair steps. */
 export interface Context {
@@ -13,6 +14,7 @@ export interface Context {
   readonly clock: Clock;
   readonly locks: Locks;
   readonly watch: ClusterWatch;
+  readonly warmth: WarmthMonitor;
   readonly journal: Journal;
   readonly tally: Tally;
   /** The interface for running statements on each member, keyed by member name. */

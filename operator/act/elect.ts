@@ -46,12 +46,13 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
   const returning = new ReturningMembers(context, epoch);
   const { prefer, accept } = plan;
   const model = accept === undefined ? seriesModel(context.watch.known(), prefer) : undefined;
+  const { cold } = context.warmth;
   let { members } = fenced;
   let helpAt = began + SLOW_MS;
   for (;;) {
     if (accept === undefined) requireWitnesses(context, members);
     const stuck = progress.stuck(clock.now());
-    const election = chooseWinner(members, { prefer, model, accept, stuck });
+    const election = chooseWinner(members, { prefer, model, accept, stuck, cold });
     if (election.kind === 'refused') {
       members = await revealHungCommits(context, members, election);
       continue;

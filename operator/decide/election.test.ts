@@ -28,6 +28,13 @@ const CASES: readonly (readonly [
   expected: string | RegExp,
   options?: ElectionOptions,
 ])[] = [
+  ['a cold member loses a tie', [follower(0, 4), follower(2, 4)], 'mysql-2', { cold: ['mysql-0'] }],
+  [
+    'a cold member with more transactions wins',
+    [follower(0, 5), follower(2, 4)],
+    'mysql-0',
+    { cold: ['mysql-0'] },
+  ],
   [
     'a member that has applied all transactions wins at once, though others still apply',
     [fenced(1, { received: '0:1-12' }), fenced(2, { executed: '0:1-12', received: '0:1-12' })],

@@ -36,6 +36,8 @@ export interface ElectionOptions {
    * that case, it waits for the members that are still working on a transaction.
    */
   readonly stuck?: readonly string[];
+  /** Members whose buffer pools are colder than another's. They lose a tie. */
+  readonly cold?: readonly string[];
   /** The member to elect after an administrator has accepted data loss. */
   readonly accept?: string | undefined;
 }
@@ -192,9 +194,11 @@ function withWholeHistory(contenders: Members): Members {
  * 2. runs the same MySQL release series, such as 8.4, as the member `model`;
  * 3. is named by `prefer`;
  * 4. has no data that was written without binary logging;
- * 5. is already partly promoted (`super_read_only` is off).
+ * 5. is already partly promoted (`super_read_only` is off);
+ * 6. is not `cold`.
  */
-function bestOf(equals: Members, fenced: Members, { prefer, model }: ElectionOptions): Election {
+function bestOf(equals: Members, fenced: Members, options: ElectionOptions): Election {
+  const { prefer, model, cold = [] } = options;
   const servesAll = ({ status }: ReachableMember): boolean =>
     fenced.every((other) => contains(everything(other), status.purged));
   const rank = (member: ReachableMember): number =>
@@ -203,7 +207,8 @@ function bestOf(equals: Members, fenced: Members, { prefer, model }: ElectionOpt
     (isSameSeries(member, model ?? member) ? 0 : 8) +
     (member.name === prefer ? 0 : 4) +
     (member.status.mark.state === 'none' ? 0 : 2) +
-    (member.status.superReadOnly ? 1 : 0);
+    (member.status.superReadOnly ? 1 : 0) +
+    (cold.includes(member.name) ? 0.5 : 0);
   const [first, ...others] = [...equals].sort((a, b) => rank(a) - rank(b));
   if (first === undefined) {
     return {

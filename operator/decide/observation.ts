@@ -234,6 +234,8 @@ export interface ClusterObservation {
   readonly leaving: readonly string[];
   /** Members that a rollout has yet to replace. */
   readonly outdated: readonly string[];
+  /** Replicas whose buffer pools are noticeably colder than another replica's. */
+  readonly cold?: readonly string[];
   /**
    * How long a quorum has been reachable with every reachable member offline and read-only, as
    * after a restart of the whole cluster. Undefined once a member accepts clients.

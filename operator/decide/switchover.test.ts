@@ -140,3 +140,14 @@ test('a rollout waits for the updated replica, although the outdated one has app
   assert.equal(whenUpdatedHas('0:1-10').kind, 'wait');
   assert.partialDeepStrictEqual(whenUpdatedHas('0:1-11'), { kind: 'failover', prefer: 'mysql-2' });
 });
+
+test('a switchover prefers a warm replica, unless a rollout has yet to restart it', () => {
+  const preferred = (rest: Parameters<typeof cluster>[1]) => {
+    const members = [primary(0), member(1), member(2)];
+    const plan = decide(cluster(members, { switchover: { to: undefined }, ...rest }));
+    return plan.kind === 'failover' && plan.prefer;
+  };
+  assert.equal(preferred({}), 'mysql-1');
+  assert.equal(preferred({ cold: ['mysql-1'] }), 'mysql-2');
+  assert.equal(preferred({ cold: ['mysql-1'], outdated: ['mysql-2'] }), 'mysql-1');
+});

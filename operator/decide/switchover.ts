@@ -45,13 +45,15 @@ export function planSwitchover(
   });
 }
 
-/** Prefers members that are already updated, and then those without unlogged data. */
+/** Prefers members that are already updated, then those without unlogged data, then warm ones. */
 function bestOf(
   members: readonly ReachableMember[],
-  outdated: readonly string[],
+  { outdated, cold = [] }: ClusterObservation,
 ): readonly ReachableMember[] {
   const rank = ({ name, status }: ReachableMember): number =>
-    (outdated.includes(name) ? 2 : 0) + (status.mark.state === 'none' ? 0 : 1);
+    (outdated.includes(name) ? 4 : 0) +
+    (status.mark.state === 'none' ? 0 : 2) +
+    (cold.includes(name) ? 1 : 0);
   const best = Math.min(...members.map(rank));
   return members.filter((member) => rank(member) === best);
 }
@@ -72,7 +74,7 @@ function handOver(
   primary: ReachableMember,
   { situation, to, reason }: SwitchoverRequest,
 ): Decision {
-  const { leaving, outdated, writers } = observation;
+  const { leaving, writers } = observation;
   const { name: from, status } = primary;
   const obstacle = whyAwaitWriters(observation, from);
   if (obstacle !== undefined) return { kind: 'wait', situation, reason: `${reason}; ${obstacle}` };
@@ -95,9 +97,10 @@ function handOver(
   };
   // The best replicas are chosen first. Otherwise a worse one would win by applying `committed` a
   // moment sooner.
-  const prefer = bestOf(candidates(observation, primary, situation).filter(isReady), outdated).find(
-    (member) => contains(member.status.executed, committed ?? EMPTY_GTID_SET),
-  )?.name;
+  const prefer = bestOf(
+    candidates(observation, primary, situation).filter(isReady),
+    observation,
+  ).find((member) => contains(member.status.executed, committed ?? EMPTY_GTID_SET))?.name;
   if (prefer === undefined) {
     const waiting =
       `waiting until ${to ?? 'a replica'} is not shutting down, replicates from ${from}, ` +

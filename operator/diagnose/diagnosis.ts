@@ -1,10 +1,11 @@
 import type { VolumeReport } from '../volumes/report.ts';
+import type { Warmth } from '../warmth/monitor.ts';
 import type { Applying } from './applying.ts';
 import type { Blocker } from './blockers.ts';
 import type { RelayLogSync } from './relay-log-sync.ts';
 
 /** Details about a member for the status and metrics. The control loop does not use them. */
-export interface MemberDiagnosis {
+export interface MemberDiagnosis extends Partial<Warmth> {
   /**
    * Replication lag: the age of the primary's oldest transaction that the member has not applied.
    */

@@ -193,6 +193,7 @@ export class Diagnostics {
             blockers,
             relayLogSync: this.#syncs.get(member.name)?.describe(member, now) ?? null,
             volume: this.#volumes.get(member.name)?.report ?? null,
+            ...this.#context.warmth.of(member.name),
           },
         ];
       }),

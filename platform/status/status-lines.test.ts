@@ -106,8 +106,8 @@ test("the status shows the API address, the operator's last decision, processes,
     'http://127.0.0.1:8000/api/property  up 65 s  epoch 3, primary mysql-1',
     'healthy since hh:mm:ss: mysql-1 is the primary, and all replicas replicate from it',
     '',
-    'NAME     ROLE     STATE    PID  PORT   LAG  MISSING  ERRANT  RESTARTS',
-    'mysql-1  primary  running  100  18000  -    -        -       0',
+    'NAME     ROLE     STATE    PID  PORT   LAG  MISSING  ERRANT  RESTARTS  WARM',
+    'mysql-1  primary  running  100  18000  -    -        -       0         -',
     '',
     'mysql-1  primary, epoch 3; reachable',
     '',
@@ -152,7 +152,7 @@ test('the status shows only the first line of a multi-line event message', () =>
 
 test('the status output can omit member details and show only the most recent events', () => {
   assert.deepEqual(linesOf(STATUS, { members: 'hidden', events: 1 }).slice(4), [
-    'mysql-1  primary  running  100  18000  -    -        -       0',
+    'mysql-1  primary  running  100  18000  -    -        -       0         -',
     '',
     'hh:mm:ss  mysql-1 promoted, epoch 3, 84 ms',
   ]);
@@ -253,6 +253,8 @@ const TABLE_OPERATOR = operatorView([
     executed: `${UUID}:1-10`,
     missing: `${UUID}:11-163`,
     missingCount: 153,
+    warmth: 0.93,
+    reloadedPercent: 80,
     errant: `${UUID}:500`,
   },
   {
@@ -285,10 +287,10 @@ test('the status table has one line per process, and shows processes that are no
   process.env['FORCE_COLOR'] = '1';
   const lines = processLines(PROCESSES, TABLE_OPERATOR);
   assert.deepEqual(lines.map(stripVTControlCharacters), [
-    'NAME     ROLE     STATE        PID  PORT   LAG    MISSING  ERRANT  RESTARTS',
-    'nginx-0  edge     backing-off  -    8000   -      -        -       0',
-    'mysql-0  replica  running      100  18000  0.3 s  153      1       1',
-    'mysql-1  primary  running      101  18001  -      0        0       0',
+    'NAME     ROLE     STATE        PID  PORT   LAG    MISSING  ERRANT  RESTARTS  WARM',
+    'nginx-0  edge     backing-off  -    8000   -      -        -       0         -',
+    'mysql-0  replica  running      100  18000  0.3 s  153      1       1         93%, reloading',
+    'mysql-1  primary  running      101  18001  -      0        0       0         -',
   ]);
   const red = lines.filter((line) => line.startsWith('\u001B[31m'));
   assert.deepEqual(
@@ -327,7 +329,7 @@ test('the status shows that a member is marked as having errant transactions, an
   } as const;
   const operator = operatorView([member('mysql-0', { markedErrant: true, blockers: [blocker] })]);
   const lines = linesOf({ ...STATUS, operator, processes: [processView('mysql-0')] });
-  assert.match(lines.find((line) => line.includes('running')) ?? '', / 0 +marked +0$/);
+  assert.match(lines.find((line) => line.includes('running')) ?? '', / 0 +marked +0 +-$/);
   assert.ok(factsOf(operator, 'mysql-0')?.includes('marked errant'));
   assert.ok(lines.includes('mysql-0  blocked for 12 s: session 7 holds a table lock. End it.'));
 });

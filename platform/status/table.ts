@@ -15,6 +15,7 @@ const HEADINGS = [
   'MISSING',
   'ERRANT',
   'RESTARTS',
+  'WARM',
 ] as const;
 /**
  * Maps the role names that are verbs in the JSON status to the names that the status table shows.
@@ -60,15 +61,21 @@ function errantCell(member: MemberView): number | string | undefined {
   return (many ?? 0) > 0 ? `${many}, marked` : 'marked';
 }
 
+function warmCell({ role, warmth, reloadedPercent }: MemberView): string | null {
+  if (role !== 'replica' || typeof warmth !== 'number') return null;
+  return `${Math.round(100 * warmth)}%${typeof reloadedPercent === 'number' ? ', reloading' : ''}`;
+}
+
 function cellsOf(row: TableRow, member: MemberView | undefined): readonly string[] {
   const { name, role, state, pid, port, node, lagSeconds, restarts, health } = row;
   const lag = lagSeconds === null ? null : `${lagSeconds.toFixed(1)} s`;
   const isKnown = member !== undefined && pid !== null && member.role !== 'unreachable';
   const differences = isKnown ? [member.missingCount, errantCell(member)] : [null, null];
+  const warm = isKnown ? warmCell(member) : null;
   const shownState =
     health === 'silent' ? 'unresponsive' : row.inService === false ? 'withdrawn' : state;
   const shownRole = role === null ? null : (ROLE_NAMES[role] ?? role);
-  const cells = [name, shownRole, shownState, pid, port, node, lag, ...differences, restarts];
+  const cells = [name, shownRole, shownState, pid, port, node, lag, ...differences, restarts, warm];
   return cells.map((cell) => String(cell ?? '-'));
 }
 

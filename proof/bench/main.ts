@@ -32,6 +32,8 @@ import { deep, pageMysql } from './cases/reads.ts';
 import { recovery } from './cases/recovery.ts';
 import { replay } from './cases/replay.ts';
 import { shardDown } from './cases/shard-down.ts';
+import { skewedKill } from './cases/skewed-kill.ts';
+import { workingSet } from './cases/working-set.ts';
 import { mixed, post } from './cases/writes.ts';
 import { HEADS, rowsOf, type CaseResult } from './results.ts';
 import type { BenchContext, Case } from './rounds.ts';
@@ -62,6 +64,8 @@ export const CASES: readonly Case[] = [
   deep,
   backup,
   replay,
+  workingSet,
+  skewedKill,
   largeDatabase,
   recovery,
   migration,
@@ -110,13 +114,20 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
   let testBed = await TestBed.create(signal, say, production);
   const results: CaseResult[] = [];
   try {
-    for (const [index, { name, says, suite, hasSlowDisk = false, run }] of cases.entries()) {
-      const isOtherSuite = index > 0 && suite !== cases[index - 1]?.suite;
+    for (const [
+      index,
+      { name, says, suite, hasSlowDisk = false, hasSlowReads, run },
+    ] of cases.entries()) {
+      const last = cases[index - 1];
+      const isOtherSuite = last && (suite !== last.suite || (hasSlowReads ?? last.hasSlowReads));
       if (isOtherSuite || testBed.invalidBecause !== undefined) {
         await testBed.end();
         testBed = await TestBed.create(signal, say, production);
       }
-      if (cases.some((other) => other.suite === suite && other.hasSlowDisk === true)) {
+      if (
+        hasSlowReads ??
+        cases.some((other) => other.suite === suite && other.hasSlowDisk === true)
+      ) {
         testBed.slowDisk ??= await SlowDisk.create(testBed.directory('slow-disk'));
         testBed.slowDisk.set(hasSlowDisk);
       }
@@ -167,7 +178,7 @@ function forProduction(cases: readonly Case[], names: readonly string[]): readon
  * @throws UsageError if the user requested such a case by name
  */
 function forThisMachine(cases: readonly Case[], names: readonly string[]): readonly Case[] {
-  const slow = cases.filter(({ hasSlowDisk }) => hasSlowDisk === true);
+  const slow = cases.filter(({ hasSlowDisk, hasSlowReads }) => hasSlowDisk ?? hasSlowReads);
   if (slow.length === 0 || supportsSlowDisk()) return cases;
   for (const { name } of slow) {
     const refusal = `${name} requires Linux and a C compiler (cc) on PATH.`;

@@ -35,6 +35,8 @@ export interface Case {
   readonly notInProduction?: string;
   /** Whether every server's syncs are delayed during this case. */
   readonly hasSlowDisk?: boolean;
+  /** Whether the case delays page reads. It gets a test bed of its own. */
+  readonly hasSlowReads?: boolean;
   /** A one-line description of the measurement and its baseline. */
   readonly says: string;
   readonly run: (context: BenchContext) => Promise<readonly Row[]>;

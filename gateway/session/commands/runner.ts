@@ -14,6 +14,8 @@ import {
 } from '../../protocol/response.ts';
 import { isOfTransaction } from '../../protocol/trackers.ts';
 import type { Wire } from '../../protocol/wire.ts';
+import type { Reader } from '../../warming/sample.ts';
+import type { Connector } from '../connection/connector.ts';
 import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
 import { awaitFailover, reportsFullDisk } from '../recovery/full-disk.ts';
@@ -80,13 +82,16 @@ export class Runner {
   isWrapping = false;
   readonly meter: WriteMeter;
   readonly #context: Context;
+  readonly #reader: Reader;
   readonly #client: Wire;
   readonly #recorder: Recorder;
   readonly #prelude: Prelude;
   readonly #inspector: Inspector;
 
-  constructor(context: Context, client: Wire, recorder: Recorder) {
+  constructor(connector: Connector, client: Wire, recorder: Recorder) {
+    const { context } = connector;
     this.#context = context;
+    this.#reader = { connector, state: recorder.state };
     this.#client = client;
     this.#recorder = recorder;
     this.meter = new WriteMeter((cost) => context.flow.record(cost));
@@ -215,6 +220,8 @@ export class Runner {
     command.cursor?.observe(command, response, link, recorder.log);
     if (isLent) recorder.previous.overwritten(kept);
     if (evaluation !== undefined) this.#adopt(evaluation, response);
+    if (kind === 'read' && link.entry.isWriter && this.inFlight !== 'streaming' && !response.error)
+      this.#context.warmer.offer(this.#reader, command, elapsedMs);
     this.settle();
 
     if (statement?.changesCatalog === true) await this.#context.programs.refresh();

@@ -55,7 +55,7 @@ export class RecoveryCoordinator {
     this.connector = connector;
     this.#client = client;
     this.recorder = new Recorder(state, this.#context);
-    this.#runner = new Runner(this.#context, client, this.recorder);
+    this.#runner = new Runner(connector, client, this.recorder);
     this.#transfer = new SessionTransfer(connector, this.#runner, this.recorder, link);
     this.#idleTimeout = new IdleTimeout(client);
     if (!connector.identity.isReadOnly) this.#context.failovers.add(this, link.entry.epoch);

@@ -112,6 +112,10 @@ export class SessionState {
     return this.#nextTransaction !== '';
   }
 
+  get sqlMode(): string {
+    return this.#sqlMode;
+  }
+
   get inventory(): Inventory {
     return this.snapshot.inventory;
   }

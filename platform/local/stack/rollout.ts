@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../../common/errors/problem.ts';
-import { whyNotHealthy, whyNotRunning } from '../../../maintenance/health.ts';
+import { whyNotHealthy, whyNotRunning, whyNotWarm } from '../../../maintenance/health.ts';
 import { nextRestart } from '../../../maintenance/rolling-restart.ts';
 import type { ProcessKind } from '../../status/process.ts';
 import type { StackStatus } from '../../status/view.ts';
@@ -98,7 +98,7 @@ async function nextOf(
 ): Promise<ProcessSpec> {
   const [first] = pending;
   if (first === undefined) throw new RangeError('No process is pending.');
-  const status = await rollout.status();
+  const status = await (first.kind === 'mysql' ? onceWarm(rollout) : rollout.status());
   if (!needsHealthyMysql(first.kind) && isHealthy(status, first.kind)) return first;
   const step = nextRestart(pending, status);
   if (step?.kind === 'restart') return step.unit;
@@ -115,6 +115,17 @@ async function nextOf(
   });
   await untilHealthy(first, rollout);
   return nextOf(pending, rollout, attempt + 1);
+}
+
+/** Waits for the replicas to reload their buffer pools. The operator limits how long they report that. */
+async function onceWarm({ status, report, signal }: Rollout): Promise<StackStatus> {
+  for (let reported; ; await sleep(POLL_MS, undefined, { signal })) {
+    const now = await status();
+    const reason = whyNotWarm(now.operator);
+    if (reason === undefined) return now;
+    if (reason !== reported) report(reason);
+    reported = reason;
+  }
 }
 
 async function update(spec: ProcessSpec, rollout: Rollout): Promise<void> {

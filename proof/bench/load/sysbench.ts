@@ -80,3 +80,16 @@ export async function runWorkload(
     failed: 0,
   };
 }
+
+/** Runs a sysbench workload through any errors, and returns the transactions of each second. */
+export async function runPerSecond(
+  testBed: TestBed,
+  login: Login,
+  { script, clients }: Workload,
+  seconds: number,
+): Promise<readonly number[]> {
+  const options = [`--threads=${clients}`, `--time=${seconds}`, '--mysql-ignore-errors=all'];
+  const args = [...script, ...options, '--report-interval=1', 'run'];
+  const report = await sysbench(testBed, login, args);
+  return [...report.matchAll(/ tps: ([\d.]+)/g)].map(([, rate]) => Number(rate));
+}

@@ -20,6 +20,8 @@ export interface Holdfast extends Cluster {
   /** The path of a member's my.cnf. */
   readonly optionFile: string;
   readonly switchover: () => Promise<unknown>;
+  /** Applies the original settings, with the given overrides in the form `path=value`. */
+  readonly reload: (...overrides: readonly string[]) => Promise<unknown>;
 }
 
 /**
@@ -33,13 +35,15 @@ export const holdfast = (
 ): Promise<Holdfast> =>
   testBed.part(`${durability} cluster of ${checkout}`, async () => {
     testBed.say(`starting holdfast from ${checkout}, durability ${durability}`);
+    const { bufferPoolMiB } = testBed;
     const settings = {
       HOLDFAST_DATABASE_ONLY: 'true',
+      ...(bufferPoolMiB && { HOLDFAST_MYSQL_BUFFER_POOL_MIB: String(bufferPoolMiB) }),
       // Set the durability only for this checkout, because a baseline checkout may predate that
       // setting.
       ...(checkout === ROOT && { HOLDFAST_MYSQL_DURABILITY: durability }),
     };
-    const { stack } = testBed.use(await startStack(testBed, { settings }, checkout));
+    const { stack, own } = testBed.use(await startStack(testBed, { settings }, checkout));
     const suspension = testBed.use(new Suspension());
     const suspend = async (): Promise<void> => {
       if (suspension.isActive) return;
@@ -67,15 +71,19 @@ export const holdfast = (
     });
     using root = await (await healthy()).primary.root();
     const optionFile = memberDirectory(join(stack.dataDir, 'mysql-0')).settings;
-    const argv = [
-      process.execPath,
-      join(checkout, 'cli/holdfast.cjs'),
-      'switchover',
-      '--data',
-      stack.dataDir,
-    ];
-    const switchover = (): Promise<unknown> => run(argv, { signal: testBed.signal });
-    return { password: await createApplication(root), healthy, suspend, optionFile, switchover };
+    const cli = (...args: readonly string[]): Promise<unknown> =>
+      run([process.execPath, join(checkout, 'cli/holdfast.cjs'), ...args, '--data', own.dataDir], {
+        signal: testBed.signal,
+        env: own.env,
+      });
+    return {
+      password: await createApplication(root),
+      healthy,
+      suspend,
+      optionFile,
+      switchover: () => cli('switchover'),
+      reload: (...overrides) => cli('reload', ...overrides.flatMap((one) => ['--set', one])),
+    };
   });
 
 /** Waits until a replica is connected, and not by the slow fallback that syncs after every event. */

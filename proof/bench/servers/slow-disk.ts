@@ -32,6 +32,11 @@ export class SlowDisk {
     this.#latency.set({ syncMs: isSlow ? SLOW_SYNC_MS : 0, roundTripMs: 0 });
   }
 
+  /** Makes each page read take 1 ms, and limits each server to 3,000 a second. */
+  slowReads(): void {
+    this.#latency.set({ syncMs: 0, roundTripMs: 0, readMs: 1 });
+  }
+
   /** @throws Problem if the delay does not apply to this process */
   check(name: string, pid: number): void {
     if (this.#latency.appliesTo(pid)) return;

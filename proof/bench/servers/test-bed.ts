@@ -44,6 +44,8 @@ export class TestBed implements Found {
   invalidBecause: string | undefined;
   /** Set before any server starts, if a case needs delayed syncs. */
   slowDisk: SlowDisk | undefined;
+  /** Set before any server starts, if the compared clusters need another buffer pool size. */
+  bufferPoolMiB: number | undefined;
   readonly #guardian: Guardian = startGuardian('bench');
   readonly #servers = new AsyncDisposableStack();
   /** Keeps the event loop alive, so that this process does not exit while it waits for a server. */

@@ -9,7 +9,7 @@ import { createLargeSchema } from './schema.ts';
 
 /** The description of `--production` that reports print. */
 export const CONDITIONS =
-  'Production conditions: 1,000 connections with TLS, 2,000 tables, 2 ms more for a sync, and 1 ms more for a round trip between members.';
+  'Production conditions: 1,000 connections with TLS, 2,000 tables, 2 ms more for a sync, 1 ms more for a round trip between members, and page reads of 1 ms, at most 3,000 a second.';
 
 const APPLIED_MS = 600_000;
 
@@ -46,5 +46,5 @@ export async function applyConditions(
   await withSql(stack, await primaryOf(stack, signal), (sql) => createLargeSchema(sql, stage));
   note('Waiting for the replicas to create the tables …');
   await stack.waitForHealth(APPLIED_MS, signal);
-  latency.set({ syncMs: 2, roundTripMs: 1 });
+  latency.set({ syncMs: 2, roundTripMs: 1, readMs: 1 });
 }

@@ -1,12 +1,13 @@
 /*
- * A preloaded library that adds latency to syncs, and to mysqld's outgoing connections.
- * The file LATENCY_FILE holds two 32-bit integers in the machine's byte order: the microseconds to
- * add to a sync, and to a round trip. They may change while the process runs.
+ * A preloaded library that adds latency to syncs, and to mysqld's page reads and outgoing connections.
+ * The file LATENCY_FILE holds three 32-bit integers in the machine's byte order: the microseconds to
+ * add to a sync, to a round trip, and to a page read. They may change while the process runs.
  */
 #undef _FORTIFY_SOURCE
 #define _DEFAULT_SOURCE
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +20,7 @@
 extern char *program_invocation_short_name;
 
 struct latency {
-  int32_t sync_us, round_trip_us;
+  int32_t sync_us, round_trip_us, read_us;
 };
 
 static const struct latency none;
@@ -53,6 +54,29 @@ int fdatasync(int file)
 {
   delay(latency->sync_us);
   return syscall(SYS_fdatasync, file);
+}
+
+/* Like a cloud disk, a member serves three reads at once: 3,000 a second if each takes 1 ms. */
+enum { PAGE_BYTES = 16384, PARALLEL_READS = 3 };
+
+ssize_t pread64(int file, void *buffer, size_t length, int64_t offset)
+{
+  static _Atomic int64_t free_at_us;
+  int32_t read_us = latency->read_us;
+  if (is_mysqld && length == PAGE_BYTES && read_us > 0) {
+    struct timespec time;
+    syscall(SYS_clock_gettime, CLOCK_MONOTONIC, &time);
+    int64_t now_us = time.tv_sec * 1000000 + time.tv_nsec / 1000, seen_us = free_at_us, start_us;
+    do start_us = seen_us > now_us ? seen_us : now_us;
+    while (!atomic_compare_exchange_weak(&free_at_us, &seen_us, start_us + read_us / PARALLEL_READS));
+    delay(start_us + read_us - now_us);
+  }
+  return syscall(SYS_pread64, file, buffer, length, offset);
+}
+
+ssize_t pread(int file, void *buffer, size_t length, off_t offset)
+{
+  return pread64(file, buffer, length, offset);
 }
 
 /*

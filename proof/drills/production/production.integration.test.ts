@@ -33,11 +33,13 @@ int main(int count, char **args) {
   if (connect(peer, (struct sockaddr *)&to, sizeof to) != 0) return 1;
   TIMED(fsync(file) == 0)
   TIMED(fdatasync(file) == 0)
+  static char page[16384];
+  TIMED(pread(file, page, sizeof page, 0) == 0)
   TIMED(send(peer, "x", 1, 0) == 1 && recv(peer, &byte, 1, 0) == 1 && byte == 'x')
 }`;
 
 test(
-  "the preloaded latency library delays fsync, fdatasync and round trips on mysqld's outgoing connections",
+  "the preloaded latency library delays fsync, fdatasync, page reads and round trips on mysqld's outgoing connections",
   { skip },
   async () => {
     const directory = temporaryDirectory('holdfast-latency-');
@@ -46,7 +48,7 @@ test(
     await run(['cc', '-x', 'c', '-o', probe, '-'], { input: PROBE });
     await using echo = createServer((socket) => socket.pipe(socket)).listen(0, '127.0.0.1');
     await once(echo, 'listening');
-    latency.set({ syncMs: 200, roundTripMs: 200 });
+    latency.set({ syncMs: 200, roundTripMs: 200, readMs: 200 });
     const { stdout } = await run([probe, String((echo.address() as AddressInfo).port)], {
       env: { LD_PRELOAD: latency.library, LATENCY_FILE: latency.file },
     });
@@ -54,7 +56,7 @@ test(
       .trim()
       .split(' ')
       .map((ms) => Number(ms) >= 199);
-    assert.deepEqual(areDelayed, [true, true, true], stdout);
+    assert.deepEqual(areDelayed, [true, true, true, true], stdout);
     assert.equal(latency.appliesTo(process.pid), false);
   },
 );

@@ -133,6 +133,7 @@ export function operatorSpec({ dataDir, config, secrets }: StackDependencies): P
     HISTORY_FILE: pathsIn(dataDir).history.operator,
     SHARD: String(config.shard?.number ?? 0),
     ...(config.backupRepository !== undefined && { BACKUPS: 'on' }),
+    WARM_UP_SECONDS: String(config.settings.mysql.warmUpSeconds),
     GATEWAY_METRICS: endpointsText(
       gatewayMetricsEndpoints(config.shard?.installation ?? config.settings),
     ),

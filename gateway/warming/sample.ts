@@ -1,0 +1,59 @@
+import type { Backend } from '../backend.ts';
+import type { Catalog } from '../decide/programs.ts';
+import { isSafeToRepeat } from '../decide/warming.ts';
+import { FLAGS_OFFSET } from '../protocol/query-attributes.ts';
+import type { Command } from '../session/commands/command.ts';
+import type { Connector } from '../session/connection/connector.ts';
+import type { SessionState } from '../session/state/state.ts';
+
+const MAX_BYTES = 16 * 1024;
+
+/** A client's read, with all that is needed to repeat it. */
+export interface Sample {
+  /** Samples with the same key have the same account, schema and settings, and can share a session. */
+  readonly key: string;
+  readonly user: string;
+  /** Logs in as the client, and restores its settings. */
+  readonly open: (backend: Backend) => Promise<void>;
+  /** A COM_QUERY or COM_STMT_EXECUTE. */
+  readonly packet: Buffer;
+  /** The COM_STMT_PREPARE of an execution, with one character for each byte. */
+  readonly preparation: string | undefined;
+}
+
+/** The session that has run a read. */
+export interface Reader {
+  readonly connector: Connector;
+  readonly state: SessionState;
+}
+
+/** @returns undefined if the command must not be repeated */
+export function sampleOf(
+  { connector, state }: Reader,
+  { packet, statement, prepared, longData = [] }: Command,
+  catalog: Catalog,
+): Sample | undefined {
+  const text = (prepared ?? { packet }).packet;
+  if (statement === undefined || state.pin !== undefined || longData.length > 0) return undefined;
+  if (packet.length > MAX_BYTES || text.length > MAX_BYTES) return undefined;
+  const sql = text.toString('latin1');
+  const { schema, sqlMode, snapshot } = state;
+  if (!isSafeToRepeat(statement, sql, catalog, schema.toString())) return undefined;
+  if (prepared?.obstacleIn(state) !== undefined) return undefined;
+  // The client's buffer is reused for its next command.
+  const copy = Buffer.from(packet);
+  if (prepared !== undefined) copy[FLAGS_OFFSET] = 0;
+  const account = { ...connector.identity.account, collation: connector.collation };
+  const settings = [`SET sql_mode = '${sqlMode}'`, ...snapshot.settings.restoration()];
+  return {
+    key: [account.user.toString('hex'), account.collation, schema.toString('hex'), settings].join(),
+    user: account.user.toString(),
+    open: async (backend) => {
+      const login = { account, choices: 0, schema, ca: connector.context.ca };
+      await connector.authenticate(backend, login);
+      await backend.queries(settings);
+    },
+    packet: copy,
+    preparation: prepared === undefined ? undefined : sql,
+  };
+}
