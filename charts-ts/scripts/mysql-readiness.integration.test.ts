@@ -2,9 +2,12 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { run } from '../../common/system/run.ts';
+import { startCluster, waitUntilHealthy } from '../../harness/cluster.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
 import { startMembers, testPrograms } from '../../harness/servers.ts';
+import { waitFor } from '../../harness/wait.ts';
 import { supervisorClient } from '../../servers/mysql/client.ts';
+import { slowTest } from '../../testing/tiers.ts';
 
 /** Two polls with a pause that exceeds the global wait_timeout. Prints their results. */
 const TWO_POLLS = `. "$1"
@@ -28,3 +31,30 @@ test("the readiness session is unaffected by the applications' wait_timeout and 
   });
   assert.deepEqual(results.stdout.trim().split('\n'), ['closed', 'closed']);
 });
+
+slowTest(
+  'a replica is not ready while it reloads its buffer pool, up to a limit',
+  {},
+  async (t) => {
+    const cluster = await startCluster();
+    t.after(() => cluster.stop());
+    const primary = await waitUntilHealthy(cluster.operate());
+    const replica = cluster.members.find(({ name }) => name !== primary) ?? assert.fail();
+    const script = join(import.meta.dirname, 'mysql-readiness.sh');
+    const client = `${supervisorClient((await testPrograms()).mysql)} --port=${replica.adminPort}`;
+    const readiness = async (limit: number) => {
+      const env = { MYSQL_PWD: cluster.passwords.supervisor, WARM_UP_SECONDS: String(limit) };
+      const check = `. "$1"; echo "$readiness_query" | eval "$2"`;
+      return (await run(['bash', '-c', check, 'bash', script, client], { env })).stdout.trim();
+    };
+    await waitFor('a ready replica', async () => (await readiness(600)) === 'ready');
+    // InnoDB waits forever for a list of pages that is a FIFO.
+    await run(['mkfifo', join(replica.dataDir, 'pages')]);
+    await replica.run(
+      "SET GLOBAL innodb_buffer_pool_filename = 'pages', GLOBAL innodb_buffer_pool_load_now = ON",
+    );
+    await waitFor('the reload', async () => (await readiness(600)) !== 'ready');
+    assert.equal(await readiness(600), 'reloading the buffer pool (0%)');
+    assert.equal(await readiness(1), 'ready');
+  },
+);

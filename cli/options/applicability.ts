@@ -19,11 +19,18 @@ const SIZED_BENCHMARKS = new Set([
   'all',
   'backup',
   'large-database',
+  'working-set',
+  'skewed-kill',
   'migration',
   'recovery',
   'replay',
 ]);
-const SINGLE_RUN_BENCHMARKS = new Set(['backup', 'large-database', 'gateway-memory']);
+const SINGLE_RUN_BENCHMARKS = new Set([
+  'backup',
+  'large-database',
+  'skewed-kill',
+  'gateway-memory',
+]);
 const UNTIMED_BENCHMARKS = new Set([
   ...SINGLE_RUN_BENCHMARKS,
   'migration',

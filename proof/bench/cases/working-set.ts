@@ -91,6 +91,7 @@ async function measure(context: BenchContext): Promise<readonly Row[]> {
     say(`reading for ${seconds} s before ${name}`);
     await sleep(seconds * 1000, undefined, { signal });
     const medians = await reads.during(() => fault().then(() => sleep(AFTER_MS, 0, { signal })));
+    say(`median of each second, in ms: ${medians.map((ms) => Math.round(ms)).join(' ')}`);
     const slow = medians.filter((ms) => ms > SLOW_MS).length;
     results.push(
       { ...rowOf(`seconds with a median over 100 ms: ${name}`, 's', [slow]), failed: reads.failed },

@@ -23,7 +23,12 @@ export class SteadyReads implements AsyncDisposable {
 
   constructor(login: Login, table: string, rows: number) {
     const account = { user: APPLICATION, database: APPLICATION, ...login };
-    this.#pool = createPool({ host: LOOPBACK, ...account, connectionLimit: 32 });
+    this.#pool = createPool({
+      host: LOOPBACK,
+      ...account,
+      connectionLimit: 32,
+      allowPublicKeyRetrieval: true,
+    });
     [this.table, this.#rows] = [table, rows];
     this.#sending = this.#send();
   }
