@@ -125,7 +125,13 @@ export function startOperator({ name, host, log, warmUpSeconds = 0 }: OperatorOp
     token: operatorToken(passwords.operator),
   });
   diagnostics.start(access, stopped.signal);
-  context.warmth.start(access, platform, warmUpSeconds, stopped.signal);
+  const hasSpace = (member: string): boolean => diagnostics.hasSpace(member);
+  context.warmth.start(platform.members, {
+    ...access,
+    warmUpSeconds,
+    hasSpace,
+    signal: stopped.signal,
+  });
   new LostGateways(context).start(access, stopped.signal);
   void expiry.run(CLOCK, stopped.signal);
   context.watch.start();

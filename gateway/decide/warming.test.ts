@@ -19,7 +19,7 @@ const CATALOG = new Catalog([
   program('view', 'calling', 'select send_mail(`shop`.`t`.`n`) AS `n` from `shop`.`t`'),
   program('view', 'shared', 'select `shop`.`t`.`n` AS `n` from `shop`.`t` for share'),
   program('function', 'lead', 'RETURN 1'),
-  program('trigger', 'u', "DO GET_LOCK('x', 0)"),
+  program('trigger', 'u', "DO GET_LOCK('x', `lead`(1))"),
 ]);
 
 const isRepeated = (sql: string, schema = 'shop') =>

@@ -26,16 +26,27 @@ const isPlainQuery = (statement: Statement): boolean =>
   statement.dependsOnVersion !== true &&
   statement.names.isDisjointFrom(EXCLUDED);
 
-function isHarmless(program: AnalyzedProgram): boolean {
-  const { kind, body, effects } = program;
-  if (kind !== 'view') return kind !== 'function';
+function isPlainView(view: AnalyzedProgram): boolean {
+  const { body, effects } = view;
   const isPlain =
-    views.get(program) ??
+    views.get(view) ??
     (!effects.has('leavesState') &&
       !HINTS.test(body) &&
       isPlainQuery(shapes.describe(Buffer.from(body), DEFAULT_DIALECT)));
-  views.set(program, isPlain);
+  views.set(view, isPlain);
   return isPlain;
+}
+
+/** Follows views. A query can run a trigger or a procedure only through a function. */
+function reachesOnlyPlainViews({ names }: Statement, catalog: Catalog, schema: string): boolean {
+  const reached = new Set(catalog.namedBy(names, schema));
+  for (const program of reached) {
+    if (program.kind === 'function') return false;
+    if (program.kind !== 'view') continue;
+    if (!isPlainView(program)) return false;
+    for (const next of catalog.namedBy(program.names, program.schema)) reached.add(next);
+  }
+  return true;
 }
 
 /**
@@ -51,4 +62,4 @@ export const isSafeToRepeat = (
   isPlainQuery(statement) &&
   !EXCLUDED.has(schema.toLowerCase()) &&
   !HINTS.test(sql) &&
-  catalog.reachedBy(statement.names, schema).every(isHarmless);
+  reachesOnlyPlainViews(statement, catalog, schema);

@@ -8,6 +8,7 @@ import { CLEAR_INSERT_ID, RESTORE_COUNTS, RESULT_ROUTINES } from './results.ts';
 import { qualified, type Routines } from './routine.ts';
 import {
   CHECK_ACCOUNT,
+  CHECK_LIMITS,
   ENTER,
   FIND_SESSION,
   READ_PASSWORDS,
@@ -65,6 +66,7 @@ export const GRANTS_TO_GATEWAY: readonly string[] = [
     LIST_ACCOUNTS,
     LIST_DEPENDENT_TABLES,
     CHECK_ACCOUNT,
+    CHECK_LIMITS,
     FIND_SESSION,
     READ_PASSWORDS,
     RECORD_EPOCH,

@@ -8,6 +8,7 @@ export const ENTER = qualified('gateway_enter_5');
 export const SWITCH_TAG = qualified('gateway_switch_tag_1');
 export const CHECK_ACCOUNT = qualified('gateway_check_account_1');
 export const READ_PASSWORDS = qualified('gateway_read_passwords_1');
+export const CHECK_LIMITS = qualified('gateway_check_limits_1');
 export const FIND_SESSION = qualified('gateway_find_session_1');
 
 const ACCOUNT = 'account VARCHAR(32) CHARSET utf8mb4 COLLATE utf8mb4_bin';
@@ -95,6 +96,11 @@ const CREATE_READ_PASSWORDS = `CREATE PROCEDURE ${READ_PASSWORDS}(${ACCOUNT})
     SHA2(user_attributes->>'$.additional_password', 256) AS retained
   FROM mysql.user WHERE user = account AND host = '%'`;
 
+/** Tells whether an account's connections or queries are limited. A login of its own would count. */
+const CREATE_CHECK_LIMITS = `CREATE PROCEDURE ${CHECK_LIMITS}(${ACCOUNT})
+  SELECT max_questions OR max_connections OR max_user_connections OR @@global.max_user_connections AS isLimited
+  FROM mysql.user WHERE user = account AND host = '%'`;
+
 /**
  * Finds the MySQL session for a connection ID that the gateway gave to a client. The gateway marks
  * each session with a user variable whose name contains that ID. Returns the session's real
@@ -111,5 +117,6 @@ export const SESSION_ROUTINES: Routines = {
   [SWITCH_TAG]: CREATE_SWITCH_TAG,
   [CHECK_ACCOUNT]: CREATE_CHECK_ACCOUNT,
   [READ_PASSWORDS]: CREATE_READ_PASSWORDS,
+  [CHECK_LIMITS]: CREATE_CHECK_LIMITS,
   [FIND_SESSION]: CREATE_FIND_SESSION,
 };

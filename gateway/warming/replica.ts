@@ -1,20 +1,23 @@
 import type { MemberPool } from '../../mysql-client/connections/connections.ts';
 import type { Log } from '../../mysql-client/log.ts';
 import { ServerError } from '../errors.ts';
+import { CHECK_LIMITS } from '../procedures/sessions.ts';
 import { readLoad } from './replica-load.ts';
 import type { Sample } from './sample.ts';
-import { LimitedAccount, WarmingSession } from './session.ts';
+import { WarmingSession } from './session.ts';
 
 /** The sessions that stay open on a replica. A round uses no more, and one at a time. */
 const SESSIONS = 4;
 /** The number of reads in a round is adjusted so that it takes about this long. */
-const ROUND_MS = 900;
+const ROUND_MS = 1000;
 const ABANDON_MS = 3000;
 const FIRST_ROUND_READS = 10;
 /** A replica counts as cold for this long after a read from disk. */
 const COLD_MS = 10_000;
 /** How long an account that was refused, or has resource limits, is left alone. */
-const REFUSED_MS = 600_000;
+const SKIP_MS = 60_000;
+const HAS_LIMITS = 'warming would use up its limit of connections or queries';
+const QUERY = { deadlineMs: 1000 };
 
 /** Repeats reads on one replica, one at a time, while it has nothing more important to do. */
 export class WarmingReplica {
@@ -22,7 +25,8 @@ export class WarmingReplica {
   readonly #log: Log;
   /** By {@link Sample.key}, least recently used first. */
   readonly #sessions = new Map<string, WarmingSession>();
-  readonly #refusedAt = new Map<string, number>();
+  readonly #skippedAt = new Map<string, number>();
+  #waiting: readonly Sample[] = [];
   #capacity = FIRST_ROUND_READS;
   #diskReads: number | undefined;
   #readDiskAt = -Infinity;
@@ -39,12 +43,28 @@ export class WarmingReplica {
   }
 
   /**
-   * Repeats as many of the reads as fit into one round, unless the last round is still running.
-   * Never rejects.
+   * Repeats as many of the reads as fit into one round. If the last round is still running, they
+   * follow it, unless newer ones replace them. Never rejects.
    * @returns the number that succeeded
    */
   async warm(samples: readonly Sample[]): Promise<number> {
-    if (this.#round !== undefined) return 0;
+    this.#waiting = samples;
+    let succeeded = 0;
+    while (this.#round === undefined && this.#waiting.length > 0)
+      succeeded += await this.#runRound();
+    return succeeded;
+  }
+
+  /** Closes the sessions, which ends the round in progress. */
+  stop(): void {
+    for (const session of this.#sessions.values()) session.close();
+    this.#sessions.clear();
+    [this.#round, this.#capacity, this.#waiting] = [undefined, FIRST_ROUND_READS, []];
+  }
+
+  async #runRound(): Promise<number> {
+    const samples = this.#waiting;
+    this.#waiting = [];
     const round = (this.#round = Symbol());
     const timer = setTimeout(() => this.stop(), ABANDON_MS).unref();
     try {
@@ -57,13 +77,6 @@ export class WarmingReplica {
     }
   }
 
-  /** Closes the sessions, which ends the round in progress. */
-  stop(): void {
-    for (const session of this.#sessions.values()) session.close();
-    this.#sessions.clear();
-    [this.#round, this.#capacity] = [undefined, FIRST_ROUND_READS];
-  }
-
   async #isFree(): Promise<boolean> {
     const { isBusy, diskReads } = await readLoad(this.#pool);
     if (diskReads !== (this.#diskReads ?? diskReads)) this.#readDiskAt = performance.now();
@@ -73,15 +86,15 @@ export class WarmingReplica {
 
   async #repeat(all: readonly Sample[], round: symbol): Promise<number> {
     const beganAt = performance.now();
-    for (const [key, at] of this.#refusedAt)
-      if (beganAt - at > REFUSED_MS) this.#refusedAt.delete(key);
-    const samples = all.filter(({ key }) => !this.#refusedAt.has(key)).slice(0, this.#capacity);
+    for (const [key, at] of this.#skippedAt)
+      if (beganAt - at > SKIP_MS) this.#skippedAt.delete(key);
+    const samples = all.filter(({ key }) => !this.#skippedAt.has(key)).slice(0, this.#capacity);
     let succeeded = 0;
     for (const group of Map.groupBy(samples, ({ key }) => key)
       .values()
       .take(SESSIONS)) {
       if (this.#round !== round) return succeeded;
-      const session = group[0] && (await this.#sessionFor(group[0]));
+      const session = group[0] && (await this.#sessionFor(group[0], round));
       succeeded += (await session?.repeat(group)) ?? 0;
     }
     const fitting = Math.ceil((samples.length * ROUND_MS) / (performance.now() - beganAt));
@@ -89,30 +102,39 @@ export class WarmingReplica {
     return succeeded;
   }
 
-  async #sessionFor(sample: Sample): Promise<WarmingSession | undefined> {
-    const { key } = sample;
-    const known = this.#sessions.get(key);
-    const session = known?.isClosed === false ? known : new WarmingSession(this.#pool.member);
+  /** @returns undefined if the account must not be used, or the round has ended */
+  async #sessionFor(sample: Sample, round: symbol): Promise<WarmingSession | undefined> {
+    const known = this.#sessions.get(sample.key);
+    if (known?.isClosed === false) return this.#keep(sample.key, known);
+    const { sets } = await this.#pool.run(`CALL ${CHECK_LIMITS}(?)`, [sample.user], QUERY);
+    if (Number(sets[0]?.[0]?.['isLimited']) !== 0) return this.#skip(sample, HAS_LIMITS);
+    if (this.#round !== round) return undefined;
+    const session = this.#keep(sample.key, new WarmingSession(this.#pool.member));
+    try {
+      await session.open(sample);
+      return session;
+    } catch (error) {
+      session.close();
+      if (!(error instanceof ServerError)) throw error;
+      return this.#skip(sample, error.message);
+    }
+  }
+
+  /** Marks a session as the most recently used, and closes the one that exceeds the limit. */
+  #keep(key: string, session: WarmingSession): WarmingSession {
     this.#sessions.delete(key);
     this.#sessions.set(key, session);
     for (const [oldKey, old] of [...this.#sessions].slice(0, -SESSIONS)) {
       old.close();
       this.#sessions.delete(oldKey);
     }
-    try {
-      if (session !== known) await session.open(sample);
-      return session;
-    } catch (error) {
-      session.close();
-      if (!(error instanceof LimitedAccount || error instanceof ServerError)) throw error;
-      // The login may be refused only because the replica has just started, or lags.
-      const retryMs = error instanceof LimitedAccount ? REFUSED_MS : COLD_MS;
-      this.#refusedAt.set(key, performance.now() - REFUSED_MS + retryMs);
-      this.#log.info(
-        { member: this.#pool.member.name, user: sample.user, cause: error.message },
-        'Not warming a replica with the reads of this account',
-      );
-      return undefined;
-    }
+    return session;
+  }
+
+  #skip({ key, user }: Sample, cause: string): undefined {
+    this.#skippedAt.set(key, performance.now());
+    const member = this.#pool.member.name;
+    this.#log.info({ member, user, cause }, "Not warming a replica with this account's reads");
+    return undefined;
   }
 }

@@ -3,7 +3,7 @@ import type { Member } from '../../mysql-client/connections/connections.ts';
 import { Backend } from '../backend.ts';
 import { COM } from '../protocol/constants.ts';
 import { integer, join, queryPacket } from '../protocol/packets.ts';
-import { firstRow, readResponse } from '../protocol/response.ts';
+import { readResponse } from '../protocol/response.ts';
 import type { Sample } from './sample.ts';
 
 /**
@@ -13,7 +13,6 @@ import type { Sample } from './sample.ts';
 const RESTRICTIONS = `SET SESSION autocommit = ON, transaction_isolation = 'READ-UNCOMMITTED',
   transaction_read_only = ON, max_execution_time = 250, lock_wait_timeout = 1, wait_timeout = 15,
   net_write_timeout = 2, long_query_time = 3600`;
-const LIMITS = /\bMAX_(?:QUERIES_PER_HOUR|CONNECTIONS_PER_HOUR|USER_CONNECTIONS) [1-9]/;
 /** A view can change before the gateway has listed it again, and then take a named lock. */
 const CLEAN_UP = queryPacket('DO RELEASE_ALL_LOCKS()');
 const MAX_PREPARED = 100;
@@ -21,9 +20,6 @@ const MAX_PREPARED = 100;
 const COLLECT_MS = 50;
 
 const discard = (): Promise<boolean> => Promise.resolve(true);
-
-/** A client's account has resource limits, which warming must not use up. */
-export class LimitedAccount extends Error {}
 
 /** A connection that repeats reads on a replica, and discards their results. */
 export class WarmingSession {
@@ -39,16 +35,10 @@ export class WarmingSession {
     return this.#backend.isClosed;
   }
 
-  /** @throws LimitedAccount, ServerError, ConnectionLost */
+  /** @throws ServerError, ConnectionLost */
   async open({ open }: Sample): Promise<void> {
     await open(this.#backend);
-    const responses = await this.#backend.queries([
-      RESTRICTIONS,
-      "SET character_set_results = 'binary'",
-      'SHOW CREATE USER CURRENT_USER()',
-    ]);
-    if (responses.slice(-1).some((one) => LIMITS.test(firstRow(one).join())))
-      throw new LimitedAccount('the account has resource limits');
+    await this.#backend.query(RESTRICTIONS);
   }
 
   /**

@@ -66,7 +66,7 @@ const sessionsOn = async (member: TestMember, user: string) =>
   (await on(member, `SELECT 1 FROM performance_schema.processlist WHERE user = '${user}'`)).length;
 
 const readText = (client: Connection, id: number) =>
-  client.query('SELECT LENGTH(a) FROM texts WHERE id BETWEEN ? AND ?', [id - 20, id + 20]);
+  client.query('SELECT LENGTH(a) FROM shop.texts WHERE id BETWEEN ? AND ?', [id - 20, id + 20]);
 
 test('the replicas cache the pages that queries and prepared statements read on the primary', async () => {
   const pairs = (await replicas()).flatMap((one) => [
@@ -75,10 +75,19 @@ test('the replicas cache the pages that queries and prepared statements read on 
   ]);
   const counts = () => Promise.all(pairs.map(([member, table]) => cachedPages(member, table)));
   assert.ok(Math.max(...(await counts())) < 20, 'the replicas begin cold');
-  const client = await run(await bed.connect(), "SET sql_mode = 'ANSI_QUOTES'");
+  await bed.asRoot(`CREATE ROLE reading; GRANT SELECT ON shop.* TO reading;
+    CREATE USER reader IDENTIFIED BY 'pw'; GRANT reading TO reader`);
+  const client = await run(
+    await bed.connect({ user: 'reader', password: 'pw', database: '' }),
+    'SET ROLE reading',
+    "SET sql_mode = 'ANSI_QUOTES'",
+  );
   await using _ = keepReading(async (id) => {
     await readText(client, id);
-    await client.execute('SELECT a FROM "prepared" WHERE id BETWEEN ? AND ?', [id - 6, id + 6]);
+    await client.execute('SELECT a FROM shop."prepared" WHERE id BETWEEN ? AND ?', [
+      id - 6,
+      id + 6,
+    ]);
   });
   await waitFor('warm replicas', async () => Math.min(...(await counts())) >= 95, 60_000, 500);
 });
@@ -110,6 +119,8 @@ test('a replica runs only plain reads, without row locks, and none of an account
   await on(replica, 'SET GLOBAL general_log = OFF');
   const logged = `SELECT DISTINCT CAST(argument AS CHAR) FROM mysql.general_log
     WHERE CAST(argument AS CHAR) REGEXP '^(TABLE|SELECT id FROM texts)'`;
+  const logins = "SELECT 1 FROM mysql.general_log WHERE argument LIKE 'limited@%'";
+  assert.deepEqual(await on(replica, logins), []);
   assert.deepEqual(await on(replica, logged), [['SELECT id FROM texts WHERE id = 3']]);
   await run(client, 'ROLLBACK');
 });

@@ -158,6 +158,12 @@ export class Diagnostics {
     return clock.now() - (watch.lastContactMs().get(member) ?? 0);
   }
 
+  /** Whether a member responds, and its volume is not known to be almost full. */
+  hasSpace(member: string): boolean {
+    const { isFull, report } = this.#volumes.get(member) ?? {};
+    return this.#sampled.has(member) && isFull !== true && report?.state !== 'critical';
+  }
+
   /** Builds the diagnosis from the latest samples, without sending a query. */
   diagnose(members: readonly MemberObservation[]): Diagnosis {
     const primary = lastPrimary(members);

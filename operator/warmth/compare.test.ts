@@ -7,7 +7,7 @@ const pages = (tables: Record<string, number>) => new Map(Object.entries(tables)
 test("pages of other tables do not make up for the primary's pages that a replica lacks", () => {
   const primary = pages({ hot: 300, small: 100 });
   assert.equal(warmthOf(pages({ hot: 100, small: 900, other: 900 }), primary), 0.5);
-  assert.equal(warmthOf(pages({}), pages({})), 1);
+  assert.equal(warmthOf(pages({}), pages({})), undefined);
 });
 
 test('a replica is cold only if the difference is large, in pages and as a share', () => {

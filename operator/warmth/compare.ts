@@ -13,9 +13,9 @@ const missingFrom = (replica: CachedPages, primary: CachedPages): number =>
   );
 
 /** The share of the primary's cached pages for which a replica has a page of the same table. */
-export function warmthOf(replica: CachedPages, primary: CachedPages): number {
+export function warmthOf(replica: CachedPages, primary: CachedPages): number | undefined {
   const total = totalOf(primary.values());
-  return total === 0 ? 1 : 1 - missingFrom(replica, primary) / total;
+  return total === 0 ? undefined : 1 - missingFrom(replica, primary) / total;
 }
 
 /** The names of the replicas that are noticeably colder than the warmest one. */

@@ -1,15 +1,17 @@
+import type { MemberAddress } from '../../common/mysql/members.ts';
 import { responding, type MemberObservation } from '../decide/observation.ts';
 import { lastPrimary } from '../decide/roles.ts';
 import { pollMember, type Access } from '../mysql/poller.ts';
 import type { AdminSession } from '../mysql/session.ts';
-import type { Platform } from '../ports.ts';
 import { coldAmong, warmthOf, type CachedPages } from './compare.ts';
 import { readCachedPages, readPoolStatus } from './read.ts';
 
+/** A member that has restarted or is reloading is polled at each tick. */
+const TICK_MS = 500;
 const POLL_MS = 5000;
-const RELOADING_POLL_MS = 1000;
 /** Counting reads the whole data dictionary. The next count waits this many times as long as it took. */
 const PAUSE_FACTOR = 500;
+const LONGEST_PAUSE_MS = 60_000;
 
 /** How well a replica's buffer pool is prepared for a promotion. */
 export interface Warmth {
@@ -19,17 +21,30 @@ export interface Warmth {
   readonly reloadedPercent: number | null;
 }
 
-interface Count {
-  readonly pages: CachedPages;
-  readonly version: string;
-  readonly nextAt: number;
+interface Options extends Access {
+  /** How long after its start a member reports a reload. */
+  readonly warmUpSeconds: number;
+  /** Counting uses temporary tables, which can crash mysqld on a full disk. */
+  readonly hasSpace: (member: string) => boolean;
+  readonly signal: AbortSignal;
+}
+
+/** What one session has read. A restart ends the session, and empties the buffer pool. */
+interface Readings {
+  readonly session: AdminSession;
+  reloadedPercent: number | null;
+  pollAt: number;
+  countAt: number;
+  pages?: CachedPages | undefined;
+  version?: string;
 }
 
 /** Compares the members' buffer pools. It decides only between equally safe candidates. */
 export class WarmthMonitor {
   readonly #members: () => readonly MemberObservation[];
-  readonly #counts = new Map<string, Count>();
-  readonly #reloaded = new Map<string, number | null>();
+  readonly #readings = new Map<string, Readings>();
+  /** The progress that is assumed until a restarted member has been polled. */
+  #unknownPercent: 0 | null = null;
   #cold: readonly string[] = [];
 
   constructor(members: () => readonly MemberObservation[]) {
@@ -43,59 +58,58 @@ export class WarmthMonitor {
 
   of(name: string): Warmth {
     const primary = lastPrimary(this.#members())?.name ?? name;
-    if (name === primary) return { warmth: null, reloadedPercent: null };
-    const [own, model] = [name, primary].map((one) => this.#counts.get(one)?.pages);
+    const [own, model] = [this.#readings.get(name), this.#readings.get(primary)?.pages];
+    if (name === primary || own === undefined) return { warmth: null, reloadedPercent: null };
+    if (!own.session.alive) return { warmth: null, reloadedPercent: this.#unknownPercent };
+    const warmth = own.pages && model && warmthOf(own.pages, model);
     return {
-      warmth: own && model ? Math.round(100 * warmthOf(own, model)) / 100 : null,
-      reloadedPercent: this.#reloaded.get(name) ?? null,
+      warmth: warmth === undefined ? null : Math.round(100 * warmth) / 100,
+      reloadedPercent: own.reloadedPercent,
     };
   }
 
   /** Polls the members until the signal is aborted. */
-  start(access: Access, platform: Platform, warmUpSeconds: number, signal: AbortSignal): void {
-    for (const member of platform.members) {
+  start(members: readonly MemberAddress[], options: Options): void {
+    this.#unknownPercent = options.warmUpSeconds > 0 ? 0 : null;
+    for (const member of members) {
       const { name } = member;
-      void pollMember(access, member, {
-        signal,
-        poll: async (session) => {
-          const { uptimeSeconds, reloadedPercent, version } = await readPoolStatus(session);
-          this.#reloaded.set(name, uptimeSeconds < warmUpSeconds ? reloadedPercent : null);
-          await this.#count(name, session, version, access);
-          return reloadedPercent === null ? POLL_MS : RELOADING_POLL_MS;
+      void pollMember(options, member, {
+        signal: options.signal,
+        poll: (session) => this.#poll(name, session, options).then(() => TICK_MS),
+        failed: () => {
+          // An error of this poll alone must not hold up planned changes.
+          if (responding(this.#members()).some((one) => one.name === name))
+            this.#readings.delete(name);
         },
-        failed: () => this.#failed(name, warmUpSeconds > 0),
       });
     }
   }
 
-  async #count(
-    name: string,
-    session: AdminSession,
-    version: string,
-    { clock }: Access,
-  ): Promise<void> {
-    const last = this.#counts.get(name);
+  async #poll(name: string, session: AdminSession, options: Options): Promise<void> {
+    const { clock, warmUpSeconds, hasSpace } = options;
+    const last = this.#readings.get(name);
+    const readings: Readings =
+      last?.session === session ? last : { session, reloadedPercent: null, pollAt: 0, countAt: 0 };
+    if (clock.now() < readings.pollAt) return;
+    const { uptimeSeconds, reloadedPercent, version } = await readPoolStatus(session);
+    readings.reloadedPercent = uptimeSeconds < warmUpSeconds ? reloadedPercent : null;
     const beganAt = clock.now();
-    if (last !== undefined && (last.version === version || beganAt < last.nextAt)) return;
-    const pages = await readCachedPages(session);
-    const nextAt = beganAt + Math.min(PAUSE_FACTOR * (clock.now() - beganAt), 60_000);
-    this.#counts.set(name, { pages, version, nextAt });
+    readings.pollAt = beganAt + (readings.reloadedPercent === null ? POLL_MS : 0);
+    this.#readings.set(name, readings);
+    if (version === readings.version || beganAt < readings.countAt || !hasSpace(name)) return;
+    readings.pages = await readCachedPages(session).catch(() => undefined);
+    readings.version = version;
+    readings.countAt = beganAt + Math.min(PAUSE_FACTOR * (clock.now() - beganAt), LONGEST_PAUSE_MS);
     this.#compare();
   }
 
-  /** A member that is down loses its buffer pool. A dead primary's count still guides the election. */
-  #failed(name: string, mayWait: boolean): void {
-    const members = this.#members();
-    const isDown = !responding(members).some((member) => member.name === name);
-    this.#reloaded.set(name, isDown && mayWait ? 0 : null);
-    if (name !== lastPrimary(members)?.name) this.#counts.delete(name);
-  }
-
+  /** The result lasts while the primary is down, and so guides the election. */
   #compare(): void {
     const primary = lastPrimary(this.#members())?.name ?? '';
-    const replicas = new Map(this.#counts.entries().map(([name, { pages }]) => [name, pages]));
-    const model = replicas.get(primary);
-    replicas.delete(primary);
-    this.#cold = model === undefined ? [] : coldAmong(replicas, model);
+    const model = this.#readings.get(primary)?.pages;
+    const replicas = [...this.#readings].flatMap(([name, { pages, session }]) =>
+      name !== primary && session.alive && pages !== undefined ? [[name, pages] as const] : [],
+    );
+    if (model !== undefined) this.#cold = coldAmong(new Map(replicas), model);
   }
 }

@@ -12,7 +12,7 @@ const STATUS = `SELECT LOWER(VARIABLE_NAME) AS name, VARIABLE_VALUE AS value
  * Tablespace IDs differ between members, so the pages are counted by name. Unlike INNODB_BUFFER_PAGE
  * and INNODB_TABLES, these tables neither scan the buffer pool nor lock the users' tables.
  */
-const CACHED = `SELECT /*+ MAX_EXECUTION_TIME(${DEADLINE_MS}) */ MAX(name) AS name, SUM(pages) AS pages FROM (
+const CACHED = `SELECT /*+ MAX_EXECUTION_TIME(${DEADLINE_MS / 3}) */ MAX(name) AS name, SUM(pages) AS pages FROM (
     SELECT SPACE_ID, NULL, N_CACHED_PAGES FROM information_schema.innodb_cached_indexes
     UNION ALL SELECT SPACE + 0, CAST(NAME AS BINARY), 0 FROM information_schema.innodb_tablespaces_brief
       WHERE NAME <> 'mysql' AND NAME NOT LIKE '${OPERATOR_DATABASE}/%'
@@ -27,7 +27,7 @@ export interface PoolStatus {
 }
 
 /** Reads the progress from `Innodb_buffer_pool_load_status`. */
-export function reloadedPercentOf(status: string): number | null {
+function reloadedPercentOf(status: string): number | null {
   if (status.startsWith('Loading ')) return 0;
   const [, done, all] = /^Loaded (\d+)\/(\d+) pages/.exec(status) ?? [];
   return all === undefined ? null : Math.floor((100 * Number(done)) / Number(all));
@@ -40,7 +40,7 @@ export async function readPoolStatus(session: AdminSession): Promise<PoolStatus>
   return {
     uptimeSeconds: Number(valueOf('uptime')),
     reloadedPercent: reloadedPercentOf(valueOf('innodb_buffer_pool_load_status')),
-    version: [session.id, valueOf('innodb_pages_read'), valueOf('innodb_pages_created')].join(),
+    version: [valueOf('innodb_pages_read'), valueOf('innodb_pages_created')].join(),
   };
 }
 

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
 import { until } from '../../../common/async/wait.ts';
 import { cpuMsOf } from '../../../common/system/processes.ts';
+import { DEFAULTS } from '../../../config/settings.ts';
 import { fillConcurrently } from '../large/concurrent-fill.ts';
 import { SteadyReads } from '../load/steady-reads.ts';
 import type { PeerMember } from '../peers/cluster.ts';
@@ -57,17 +58,19 @@ async function cost(context: BenchContext, cluster: Holdfast, reads: SteadyReads
   const { primary, endpoint } = await cluster.healthy();
   const cpuMs = (): number =>
     [primary.pid, ...endpoint.pids].reduce((sum, pid) => sum + cpuMsOf(pid), 0);
+  const setPercent = (percent: number): Promise<unknown> =>
+    cluster.reload(`gateway.warmingPercent=${percent}`);
   const subjects = [
-    { what: 'with warming', settings: [] },
-    { what: 'without warming', settings: ['gateway.warmingPercent=0'] },
+    { what: 'with warming', percent: DEFAULTS.gateway.warmingPercent },
+    { what: 'without warming', percent: 0 },
   ];
-  const [on = [], off = []] = await inRounds(subjects, context, async ({ settings }) => {
-    await cluster.reload(...settings);
+  const [on = [], off = []] = await inRounds(subjects, context, async ({ percent }) => {
+    await setPercent(percent);
     const [before, completed] = [cpuMs(), reads.completed];
     await sleep(CPU_MS, undefined, { signal: context.signal });
     return (1000 * (cpuMs() - before)) / (reads.completed - completed);
   });
-  await cluster.reload();
+  await setPercent(DEFAULTS.gateway.warmingPercent);
   const beside = { what: 'without warming', values: off, target: ['≤', 1.05] } as const;
   return rowOf('CPU time of the primary and the gateways per query', 'µs', on, beside);
 }
@@ -98,7 +101,6 @@ async function measure(context: BenchContext): Promise<readonly Row[]> {
       rowOf(`worst second's median latency: ${name}`, 'ms', [Math.max(...medians)]),
     );
   }
-  await cluster.reload();
   results.push(await cost(context, cluster, reads));
   say('reading another table');
   const followed = await follow(context, cluster, reads, rows);

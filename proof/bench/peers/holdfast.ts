@@ -20,8 +20,8 @@ export interface Holdfast extends Cluster {
   /** The path of a member's my.cnf. */
   readonly optionFile: string;
   readonly switchover: () => Promise<unknown>;
-  /** Applies the original settings, with the given overrides in the form `path=value`. */
-  readonly reload: (...overrides: readonly string[]) => Promise<unknown>;
+  /** Changes a setting, given as `path=value`. */
+  readonly reload: (setting: string) => Promise<unknown>;
 }
 
 /**
@@ -82,7 +82,7 @@ export const holdfast = (
       suspend,
       optionFile,
       switchover: () => cli('switchover'),
-      reload: (...overrides) => cli('reload', ...overrides.flatMap((one) => ['--set', one])),
+      reload: (setting) => cli('reload', '--set', setting),
     };
   });
 
