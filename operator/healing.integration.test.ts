@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
+import { until } from '../common/async/wait.ts';
 import { parseGtidSet, subtract } from '../common/gtid/set.ts';
-import { FENCED_HOST, promisedEpochHost } from '../common/names.ts';
+import { FENCED_HOST, promisedEpochHost, USERS } from '../common/names.ts';
 import { outcomeOf } from '../gateway/testing/queries.ts';
 import {
   anotherPrimary,
@@ -12,13 +13,16 @@ import {
   waitUntilHealthy,
   writeInto,
 } from '../harness/cluster.ts';
+import { value } from '../harness/replication.ts';
 import type { TestMember } from '../harness/servers.ts';
 import {
   cluster,
   insertOn,
   nothingLost,
+  observed,
   operator,
   primary,
+  queryUntil,
   replaceOperator,
   replicas,
   runningLoad,
@@ -26,6 +30,8 @@ import {
   within,
 } from '../harness/testing/operator/shared-cluster.ts';
 import { STRICT, waitFor } from '../harness/wait.ts';
+import { SILENT } from '../mysql-client/log.ts';
+import { WatchedTopology } from '../mysql-client/topology/topology.ts';
 import { hangCommits } from './testing/hung-commits.ts';
 import { readKeptBinlogs } from './testing/kept-binlogs.ts';
 import { clientOf, rowsOn, sameEverywhere, startLoad, write } from './testing/load.ts';
@@ -177,10 +183,40 @@ test(
     await load.more(10, { why: texts });
     assert.equal(lastPrimaryOf(operator), old.name);
     assert.ok((epochOf(operator) ?? 0) > epoch);
+    assert.equal(observed(old).status?.applier.running, false, 'the election started its applier');
     for (const blocker of blockers) await blocker.end();
     await nothingLost(load);
   },
 );
+
+test('a client keeps polling a restarted old primary, which may be elected', LIMIT, async (t) => {
+  const old = cluster.member(await waitUntilHealthy(operator));
+  const login = { user: USERS.service, password: cluster.passwords.service };
+  const targets = cluster.members.map((member) => ({ member, ...login }));
+  const topology = new WatchedTopology({ targets, poolSize: 1, log: SILENT });
+  t.after(() => topology.stop());
+  await topology.waitForPrimary(t.signal);
+  await operator.stop();
+  const { peers } = old;
+  // Without an operator, the member would wait for a rewind order.
+  old.peers = undefined;
+  await old.kill('SIGKILL');
+  using connection = await until({ ...STRICT, timeoutMs: 60_000, what: 'The restart' }, () =>
+    old.connect('operator').catch(() => null),
+  );
+  old.peers = peers;
+  const logins = `SELECT VARIABLE_VALUE FROM performance_schema.global_status
+    WHERE VARIABLE_NAME = 'Connections'`;
+  const before = Number(await value(connection, logins));
+  // A member that a switchover has closed gets one poll a second.
+  await queryUntil(
+    20_000,
+    '30 polls',
+    async () => Number(await value(connection, logins)) > before + 30,
+  );
+  replaceOperator();
+  await waitUntilHealthy(operator);
+});
 
 test(
   "a failover disconnects readers whose row locks block a replica's applier",

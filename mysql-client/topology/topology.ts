@@ -101,6 +101,8 @@ interface Watch extends KnownMember {
   sharedAt: number;
   /** At the last poll, this was the only member in offline mode. */
   isDemoted: boolean;
+  /** The port was closed after the last successful poll, so the member has restarted. */
+  wasDown: boolean;
   /** The next poll is put off because the topology rests, so `last` may be stale. */
   isResting: boolean;
   /** When a connection for writes was last opened or checked ahead of a promotion. */
@@ -245,6 +247,7 @@ export class WatchedTopology implements Topology {
       isRefused: false,
       sharedAt: -Infinity,
       isDemoted: false,
+      wasDown: false,
       isResting: false,
       sparedAt: -Infinity,
     };
@@ -343,6 +346,7 @@ export class WatchedTopology implements Topology {
       watch.problem = '';
       watch.isRefused = false;
       watch.isDemoted = false;
+      watch.wasDown = false;
       // `isCurrent` relies on a recent `answeredAt` to rule out a newer primary. A delayed response
       // carries an old status, so cap `answeredAt` at the poll's deadline.
       return status && { ...status, answeredAt: Math.min(now(), polledAt + PACE.response) };
@@ -351,8 +355,11 @@ export class WatchedTopology implements Topology {
       const { code } = error as { readonly code?: string };
       // If this member is in `offline_mode` while all others respond, assume that a switchover has
       // just demoted it. Poll this member less often, because each refused login still costs a TLS
-      // handshake.
-      watch.isDemoted = code === 'ER_SERVER_OFFLINE_MODE' && this.#othersRespond(watch);
+      // handshake. A member that has restarted is different: it may be elected ahead of lagging
+      // replicas, which then show its epoch only much later.
+      watch.wasDown ||= code === 'ECONNREFUSED';
+      watch.isDemoted =
+        code === 'ER_SERVER_OFFLINE_MODE' && !watch.wasDown && this.#othersRespond(watch);
       watch.isRefused = code === 'ECONNREFUSED' || watch.isDemoted;
       watch.problem = (error as Error).message;
       if (watch.problem !== problem)

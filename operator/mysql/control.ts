@@ -186,6 +186,8 @@ export class MemberControl {
    */
   async fence(status: MemberStatus): Promise<void> {
     await this.stopReceiver();
+    // An old primary has nothing to apply. Its workers would start one by one, each with a sync.
+    if (status.receiver.host === FENCED_HOST && hasAppliedAll(status)) return;
     await this.startApplier(status);
     const { host } = status.receiver;
     if (host === FENCED_HOST) return;
