@@ -63,6 +63,11 @@ export interface SyncProxyAccess {
    * @throws Error if the proxy does not respond in time
    */
   readonly poll: (timeoutMs: number) => Promise<SyncProxyReport | undefined>;
+  /**
+   * Resolves when the member's mysqld, which must be running now, begins to exit.
+   * @throws Error if the proxy cannot tell, or the signal is aborted
+   */
+  readonly untilExit?: (signal: AbortSignal) => Promise<void>;
 }
 
 /** A member that has yet to respond to a query. */

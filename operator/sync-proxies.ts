@@ -1,8 +1,13 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
-import { json } from 'node:stream/consumers';
+import { json, text } from 'node:stream/consumers';
 import type { Endpoint, MemberAddress } from '../common/mysql/members.ts';
-import { isLoopback, proxyRoutes, type SyncProxyReport } from '../common/mysql/sync-proxy.ts';
+import {
+  isLoopback,
+  MYSQLD_EXIT,
+  proxyRoutes,
+  type SyncProxyReport,
+} from '../common/mysql/sync-proxy.ts';
 import type { SyncProxyAccess } from './ports.ts';
 
 /**
@@ -21,6 +26,7 @@ export function syncProxiesAt(
       const access: SyncProxyAccess = {
         routes: proxyRoutes(name, members, proxy),
         poll: (timeoutMs) => fetchReport(status, timeoutMs),
+        untilExit: (signal) => untilExit(status, signal),
       };
       return [[name, access] as const];
     }),
@@ -34,4 +40,13 @@ async function fetchReport({ host, port }: Endpoint, timeoutMs: number): Promise
   using _timer = setTimeout(() => setImmediate(expire), timeoutMs);
   const [response] = (await once(request, 'response')) as [IncomingMessage];
   return (await json(response)) as SyncProxyReport;
+}
+
+async function untilExit({ host, port }: Endpoint, signal: AbortSignal): Promise<void> {
+  // The default agent would probe the idle connection every second.
+  const options = { host, port, path: MYSQLD_EXIT.path, agent: false, signal };
+  const request = get(options).on('error', () => undefined);
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  const body = await text(response);
+  if (body !== MYSQLD_EXIT.body) throw new Error(`The sync proxy responded with ${body}`);
 }

@@ -1,6 +1,7 @@
 import type { V1EnvVar, V1Probe, V1Volume, V1VolumeMount } from '@kubernetes/client-node';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
 import type { Settings } from '../../config/settings.ts';
+import { EXIT_PIPE_VARIABLE } from '../../servers/sync-proxy/mysqld-exit.ts';
 import { READINESS_PATH, READINESS_VARIABLE } from '../../servers/sync-proxy/readiness.ts';
 import { SETTINGS_PATH, httpProbe, scratch, variable } from '../pods.ts';
 
@@ -18,14 +19,17 @@ const isServed = ({ images }: Settings): boolean => images.syncProxy === '';
 export const readinessVolumes = (settings: Settings): V1Volume[] =>
   isServed(settings) ? [scratch(MOUNT.name, '1Mi', 'Memory')] : [];
 
-/** What a container needs to read or write the file. */
+/** What a container needs to read or write the file, and the pipe that signals mysqld's exit. */
 export const readinessAccess = (
   settings: Settings,
   access: 'read' | 'write',
 ): { env: V1EnvVar[]; mounts: V1VolumeMount[] } =>
   isServed(settings)
     ? {
-        env: [variable(READINESS_VARIABLE, `${MOUNT.mountPath}/state`)],
+        env: [
+          variable(READINESS_VARIABLE, `${MOUNT.mountPath}/state`),
+          variable(EXIT_PIPE_VARIABLE, `${MOUNT.mountPath}/running`),
+        ],
         mounts: [access === 'read' ? { ...MOUNT, readOnly: true } : MOUNT],
       }
     : { env: [], mounts: [] };

@@ -205,6 +205,16 @@ kill_on_request() {
   kill -KILL "$mysqld_pid"
 }
 
+# Keeps a named pipe open until mysqld begins to exit, which the sync proxy reports to the operator.
+# See servers/sync-proxy/mysqld-exit.ts.
+signal_exit() {
+  [ -n "${MYSQLD_EXIT_PIPE:-}" ] || return 0
+  [ -p "$MYSQLD_EXIT_PIPE" ] || mkfifo "$MYSQLD_EXIT_PIPE" || return
+  while read -r size pages _ <"/proc/$mysqld_pid/statm" && [ "$size" -gt 0 ]; do
+    if [ "$pages" -lt 262144 ]; then nap 1; else nap 0.02; fi
+  done 2>/dev/null 8<>"$MYSQLD_EXIT_PIPE"
+}
+
 # --- the slow query log ---
 
 # mysqld writes it only to a regular file, which my.cnf names. tail copies that to the pod's log.
@@ -261,6 +271,8 @@ start_mysqld() {
   watcher_pid=$!
   kill_on_request 9>&- &
   killer_pid=$!
+  signal_exit 9>&- &
+  signaler_pid=$!
 }
 
 # Returns mysqld's exit code. Does not return when the pod is stopped.
@@ -274,8 +286,8 @@ run_mysqld() {
     kill -0 "$mysqld_pid" 2>/dev/null || break
   done
   mysqld_pid=
-  kill -KILL "$watcher_pid" "$killer_pid" 2>/dev/null
-  wait "$watcher_pid" "$killer_pid" "$tee_pid" 2>/dev/null
+  kill -KILL "$watcher_pid" "$killer_pid" "$signaler_pid" 2>/dev/null
+  wait "$watcher_pid" "$killer_pid" "$signaler_pid" "$tee_pid" 2>/dev/null
   return "$code"
 }
 

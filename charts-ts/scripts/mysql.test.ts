@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ROOT } from '../../common/paths.ts';
 import { run } from '../../common/system/run.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
+import { untilPipeCloses } from '../../servers/sync-proxy/mysqld-exit.ts';
 
 /** The functions of the pod's script that span several lines, without the code that starts mysqld. */
 const FUNCTIONS = readFileSync(join(import.meta.dirname, 'mysql.sh'), 'utf8')
@@ -36,3 +39,25 @@ test('a pod logs the release of its reserve, and publishes the new free space', 
     stderr: 'has a full volume, so it has deleted the file reserve-running\n',
   });
 });
+
+for (const victim of ['mysqld', 'the script'] as const) {
+  const skip = process.platform !== 'linux' && 'needs /proc';
+  test(`the sync proxy notices that ${victim} was killed`, { skip, timeout: 60_000 }, async (t) => {
+    const pipe = join(temporaryDirectory('holdfast-pod-'), 'running');
+    const mysqld = spawn('sleep', ['60']);
+    const code = `set -u; ${FUNCTIONS}
+      nap() { echo; read -r -t "$1" _ || :; }
+      signal_exit`;
+    const env = { ...process.env, MYSQLD_EXIT_PIPE: pipe, mysqld_pid: String(mysqld.pid) };
+    const script = spawn('bash', ['--posix', '-c', code], { env });
+    t.after(() => [mysqld, script].forEach((child) => child.kill()));
+    await once(script.stdout, 'data');
+    let hasExited = false;
+    const exit = untilPipeCloses(pipe, t.signal).then(() => (hasExited = true));
+    await once(script.stdout, 'data');
+    assert.equal(hasExited, false);
+    (victim === 'mysqld' ? mysqld : script).kill('SIGKILL');
+    await exit;
+    await assert.rejects(untilPipeCloses(pipe, t.signal), /mysqld is not running/);
+  });
+}

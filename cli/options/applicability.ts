@@ -18,6 +18,7 @@ const DRILL_RUN = ['--runs', '--slack', '--out', '--json', '--url', '--namespace
 const SIZED_BENCHMARKS = new Set([
   'all',
   'backup',
+  'failover-memory',
   'large-database',
   'working-set',
   'skewed-kill',
@@ -35,6 +36,7 @@ const UNTIMED_BENCHMARKS = new Set([
   ...SINGLE_RUN_BENCHMARKS,
   'migration',
   'failover',
+  'failover-memory',
   'failover-steps',
   'mysql-primary-kill',
   'peers-kill',

@@ -40,6 +40,12 @@ export const SYNC_PROXIES_SETTING = {
   fallback: [] as readonly Endpoint[],
 } as const;
 
+/**
+ * A request that a sync proxy leaves pending until its mysqld begins to exit, and the body of the
+ * response. A proxy of 0.5.0 responds to every path with its status.
+ */
+export const MYSQLD_EXIT = { path: '/mysqld-exit', body: 'exiting\n' } as const;
+
 /** The response to `GET /status` on a sync proxy. Counters start at 0 when the proxy starts. */
 export interface SyncProxyReport {
   /** The error of a failed sync, for as long as a relay log that it may have damaged exists. */

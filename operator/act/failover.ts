@@ -1,4 +1,5 @@
 import type { Failover } from '../decide/decision.ts';
+import { alertClients } from './alert-clients.ts';
 import type { Context } from './context.ts';
 import { drain } from './drain.ts';
 import { elect } from './elect.ts';
@@ -18,6 +19,7 @@ import type { Promotion } from './promotion.ts';
 export async function failover(unprepared: Context, decided: Failover): Promise<string> {
   using context = await prepare(unprepared, decided);
   const began = context.clock.now();
+  void alertClients(context, decided);
   const plan = await drain(context, decided);
   const responding = await look(context, plan);
   const fenced = await fence(context, plan, responding);

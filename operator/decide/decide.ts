@@ -59,7 +59,12 @@ export function decide(observation: ClusterObservation): Decision {
       return withUpgradeNote(withFindings(decision, members, there), members, there);
     }
     case 'refused':
-      return whenCrashed(observation, name);
+      return contact.isExiting
+        ? planFailover(observation, 'crashed', {
+            from: name,
+            reason: `${name} is down: mysqld is exiting`,
+          })
+        : whenCrashed(observation, name);
     case 'stopping':
       return planFailover(observation, 'stopping', {
         from: name,

@@ -144,8 +144,8 @@ export interface MemberStatus {
 /** Whether and how a member's mysqld responds to the operator. */
 export type Contact =
   | { readonly kind: 'answers' }
-  /** The connection was lost, and nothing listens on the member's port. */
-  | { readonly kind: 'refused' }
+  /** The connection was lost, and nothing listens on the member's port, or mysqld is exiting. */
+  | { readonly kind: 'refused'; readonly isExiting?: true }
   /** mysqld reports that it is shutting down. */
   | { readonly kind: 'stopping' }
   /** No response from MySQL. `code` names a socket or DNS error, if there was one. */

@@ -34,8 +34,8 @@ export function guardSyncProxies(
   pods: Pods,
   report: (reason: string | undefined) => void,
 ): ReadonlyMap<string, SyncProxyAccess> {
-  const guard = (member: string, { routes, poll }: SyncProxyAccess): SyncProxyAccess => ({
-    routes,
+  const guard = (member: string, { poll, ...rest }: SyncProxyAccess): SyncProxyAccess => ({
+    ...rest,
     async poll(timeoutMs) {
       if (lacksProxy(pods.get(member))) return undefined;
       // A replica may still be connected to a disabled proxy, so its failures are not hidden.

@@ -99,6 +99,7 @@ export class ClusterWatch {
           member,
           members: platform.members.length,
           routes: platform.syncProxies?.get(member.name)?.routes,
+          untilExit: platform.syncProxies?.get(member.name)?.untilExit,
           isBusy: () => this.#isBusy(member.name),
         }),
     );

@@ -13,7 +13,8 @@ import {
   type AdminSession,
 } from '../mysql/session.ts';
 import { askStatus } from '../mysql/status.ts';
-import type { Clock } from '../ports.ts';
+import type { Clock, SyncProxyAccess } from '../ports.ts';
+import { untilExitReported } from './exit.ts';
 
 /** Timeout for a status poll, after which the connection is closed, ms. */
 const RESPONSE_MS = 1000;
@@ -41,6 +42,9 @@ const SLEEP_TIMEOUT_MS = 7_200_000;
 /** The minimum interval between attempts to open the connection that detects a shutdown, ms. */
 const SLEEP_AGAIN_MS = 1000;
 
+/** How long a member has to disprove a report of its exit, ms. */
+const DISPROOF_MS = 20;
+
 const ER_SERVER_SHUTDOWN = 1053;
 /**
  * DNS errors: the name is unknown, as for a pod that has no node yet, or the DNS server does not
@@ -56,6 +60,7 @@ export interface WatcherOptions {
   readonly members: number;
   /** The routes of the member's sync proxy. */
   readonly routes?: readonly ProxyRoute[] | undefined;
+  readonly untilExit?: SyncProxyAccess['untilExit'];
   readonly open: OpenSession;
   readonly clock: Clock;
   /** Called when something has changed that may need a decision at once. */
@@ -248,7 +253,21 @@ export class MemberWatcher {
       this.#options.nudge();
       return this.poll();
     });
+    void this.#watchExit(session);
     return session;
+  }
+
+  /** Notices a crash before the session is lost, which takes long if mysqld has much memory. */
+  async #watchExit(session: AdminSession): Promise<void> {
+    const { untilExit, clock, nudge } = this.#options;
+    if (untilExit === undefined) return;
+    while (await untilExitReported(session, untilExit, clock)) {
+      const timeout = clock.sleep(DISPROOF_MS + this.latency.graceMs).then(() => true);
+      const isSilent = await Promise.race([this.pollAfresh().then(() => false), timeout]);
+      if (!isSilent || this.#session !== session) continue;
+      this.#trouble ??= { kind: 'refused', isExiting: true };
+      nudge();
+    }
   }
 
   async #open(): Promise<AdminSession> {

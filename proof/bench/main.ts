@@ -19,6 +19,7 @@ import { backup } from './cases/backup.ts';
 import { besideBaseline } from './cases/baseline.ts';
 import { batchFailover, batchFailoverUnthrottled } from './cases/batch-failover.ts';
 import { capacity, capacityOfShards } from './cases/capacity.ts';
+import { failoverMemory } from './cases/failover-memory.ts';
 import { failoverSteps } from './cases/failover-steps.ts';
 import { failover } from './cases/failover.ts';
 import { flowControlCost } from './cases/flow-control.ts';
@@ -58,6 +59,7 @@ export const CASES: readonly Case[] = [
   batchFailoverUnthrottled,
   failover,
   failoverSteps,
+  failoverMemory,
   capacity,
   capacityOfShards,
   shardDown,

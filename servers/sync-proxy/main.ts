@@ -8,21 +8,28 @@
  * - relay-log.ts: syncs the relay log's files
  * - read-back.ts: finds failed writes whose error the proxy has missed
  * - monitor.ts, failures.ts: sync latency and failures, which the operator polls
+ * - mysqld-exit.ts: tells the operator that mysqld is exiting
  * - readiness.ts: the member's readiness, which the kubelet polls
  *
  * It imports no packages, because its memory adds to that of every member.
  */
 
 import { once } from 'node:events';
-import { createServer as createHttpServer } from 'node:http';
+import { createServer as createHttpServer, type ServerResponse } from 'node:http';
 import { createServer, type Server } from 'node:net';
 import { MEMBERS_SETTING } from '../../common/mysql/members.ts';
-import { isLoopback, proxyRoutes, type SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
+import {
+  isLoopback,
+  MYSQLD_EXIT,
+  proxyRoutes,
+  type SyncProxyReport,
+} from '../../common/mysql/sync-proxy.ts';
 import { LOOPBACK } from '../../common/names.ts';
 import { port, readConfig, textSetting, type Config } from '../../config/environment.ts';
 import { forward } from './connection.ts';
 import { SyncFailures } from './failures.ts';
 import { SyncMonitor } from './monitor.ts';
+import { EXIT_PIPE_VARIABLE, untilPipeCloses, untilProcessExits } from './mysqld-exit.ts';
 import { READINESS_PATH, READINESS_VARIABLE, readReadiness } from './readiness.ts';
 
 const SETTINGS = {
@@ -33,6 +40,11 @@ const SETTINGS = {
   readinessFile: textSetting(
     READINESS_VARIABLE,
     "in a pod, the file with the member's readiness",
+    '',
+  ),
+  exitPipe: textSetting(
+    EXIT_PIPE_VARIABLE,
+    'in a pod, the named pipe that is open until mysqld begins to exit',
     '',
   ),
   host: textSetting(
@@ -60,6 +72,24 @@ async function listen(server: Server, host: string, at: number): Promise<Server>
   return server;
 }
 
+/** How long a pending request may be idle before TCP checks that its client still exists, ms. */
+const KEEP_ALIVE_MS = 60_000;
+
+async function reportExit(
+  response: ServerResponse,
+  { exitPipe, directory }: Config<typeof SETTINGS>,
+): Promise<void> {
+  const closed = new AbortController();
+  response.on('close', () => closed.abort()).socket?.setKeepAlive(true, KEEP_ALIVE_MS);
+  try {
+    if (exitPipe === '') await untilProcessExits(directory, closed.signal);
+    else await untilPipeCloses(exitPipe, closed.signal);
+    response.end(MYSQLD_EXIT.body);
+  } catch (error) {
+    response.writeHead(503).end(`${(error as Error).message}\n`);
+  }
+}
+
 async function main(config: Config<typeof SETTINGS>): Promise<void> {
   const { member, members, directory } = config;
   if (!members.some(({ name }) => name === member))
@@ -79,6 +109,10 @@ async function main(config: Config<typeof SETTINGS>): Promise<void> {
   );
   let isStopping = false;
   const status = createHttpServer(({ url }, response) => {
+    if (url === MYSQLD_EXIT.path) {
+      void reportExit(response, config);
+      return;
+    }
     if (url === READINESS_PATH) {
       const readiness = readReadiness(config.readinessFile);
       response.writeHead(readiness === 'ready' ? 200 : 503).end(`${readiness}\n`);

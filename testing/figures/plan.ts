@@ -23,6 +23,7 @@ const measure = (runs: number, ...names: string[]): Step => ({
 export const STEPS: readonly Step[] = [
   bench('--pairs 5 --seconds 3', ...PEER_CASES.map(({ name }) => name)),
   bench('--pairs 5 --seconds 2', 'failover-steps'),
+  bench('--pairs 5 --gigabytes 7', 'failover-memory'),
   measure(5, 'mysql-primary-kill'),
   measure(1, 'stack', 'no-fault', 'koa-kill', 'redis-all-kill', 'all-kill'),
   measure(1, 'power-cut', 'power-cut-catching-up', 'power-cut-caught-up'),
