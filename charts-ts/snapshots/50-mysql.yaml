@@ -162,6 +162,8 @@ spec:
                   optional: true
             - name: READINESS_FILE
               value: /run/readiness/state
+            - name: MYSQLD_EXIT_PIPE
+              value: /run/readiness/running
           image: mysql:9.7
           imagePullPolicy: IfNotPresent
           lifecycle:
@@ -255,6 +257,8 @@ spec:
               value: "3310"
             - name: READINESS_FILE
               value: /run/readiness/state
+            - name: MYSQLD_EXIT_PIPE
+              value: /run/readiness/running
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
           livenessProbe:
