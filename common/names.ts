@@ -50,6 +50,8 @@ export const UNSAFE_ROLE = 'holdfast_unsafe';
 
 /** The named lock (`GET_LOCK`) that an operator must hold on a member to change it. */
 export const MEMBER_LOCK = 'holdfast.operator';
+/** The named lock of the session that runs a CLONE. Meanwhile, no operator changes the member. */
+export const CLONE_LOCK = 'holdfast.clone';
 /** The named lock that the operator takes on the primary to make the gateways drain. */
 export const SWITCHOVER_LOCK = 'holdfast.switchover';
 export const GATEWAY_LOCK_PREFIX = 'holdfast.gateway.';

@@ -8,6 +8,7 @@ import { highestRow } from '../operator/decide/epoch.ts';
 import { lastPrimary, servingPrimary } from '../operator/decide/roles.ts';
 import { localHost } from '../operator/local/platform.ts';
 import { startOperator, type Operator } from '../operator/operator.ts';
+import type { Platform } from '../operator/ports.ts';
 import { NO_NOTICE, type MemberNotice } from '../operator/ports.ts';
 import { switchover } from '../operator/switchover.ts';
 import type { Passwords } from '../servers/mysql/accounts.ts';
@@ -29,7 +30,7 @@ export interface TestCluster {
   readonly passwords: Passwords;
   readonly mark: string;
   /** Starts an operator in this process. */
-  readonly operate: (name?: string) => Operator;
+  readonly operate: (name?: string, platform?: Partial<Platform>) => Operator;
   /**
    * What the test platform tells operators about each member, by name: whether the member is about
    * to stop, or awaits a rollout. Default: neither.
@@ -77,8 +78,9 @@ export async function startCluster(
   const notice = (name: string): MemberNotice => notices.get(name) ?? NO_NOTICE;
   const host = { ...local, platform: { ...local.platform, notice } };
   const log = pino({ level: process.env['OPERATOR_TEST_LOG'] ?? 'silent' });
-  const operate = (name = 'operator'): Operator => {
-    const started = startOperator({ name, host, log });
+  const operate = (name = 'operator', overrides: Partial<Platform> = {}): Operator => {
+    const platform = { ...host.platform, ...overrides };
+    const started = startOperator({ name, host: { ...host, platform }, log });
     operators.push(started);
     return started;
   };

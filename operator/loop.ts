@@ -78,6 +78,7 @@ export class ControlLoop {
     // make it the active operator.
     const maintenance = locks.needCare ? locks.maintain() : undefined;
     if (!locks.leads) await maintenance;
+    if (locks.leads && !platform.paused() && this.#changes === 0) this.repairs.adoptClones();
     const observation = await this.#lookTwice(this.observe());
     const decision = decide(observation);
     this.#record(decision);

@@ -1,10 +1,12 @@
 import type { Repair } from '../decide/decision.ts';
 import { commitNothing } from '../mysql/epoch-row.ts';
-import { controlOf, forTask, type Context } from './context.ts';
+import { adoptClone } from './adopt-clone.ts';
+import { controlOf, forTask, type Context, type Rejoining } from './context.ts';
 import { detach, stopWrites } from './demote.ts';
 import { declareGtids, giveUpForGap, holdIfNeeded, releaseHold } from './hold.ts';
 import { rejoin } from './rejoin.ts';
 import { purgeRelayLog, reroute } from './reroute.ts';
+import type { MemberTask } from './reseed.ts';
 import { killIfHung } from './rewind.ts';
 
 /** Backoff after the first failure, ms. It doubles with each failure, up to the maximum. */
@@ -17,6 +19,8 @@ const LONGEST_PAUSE_MS = 60_000;
 const STAGGER = { fromMs: 8000, byMs: 1000 } as const;
 /** The failure count is reset after this long without a failure, ms. */
 const FORGET_MS = 120_000;
+
+type Work = (context: Context, task: MemberTask) => Promise<void>;
 
 interface Running {
   text: string;
@@ -70,16 +74,30 @@ export class Repairs {
   /** Begins a repair, unless one is running on that member or the last one ended a moment ago. */
   begin(repair: Repair, primary: string): void {
     const { member, action, reason } = repair;
+    this.#begin([member, primary], `${action}: ${reason}`, (context, task) =>
+      this.#repair(context, repair, { ...task, primary }),
+    );
+  }
+
+  /** Takes over each running CLONE that no repair is watching. */
+  adoptClones(): void {
+    for (const { member, isCloning } of this.#context.locks.all)
+      if (isCloning) this.#begin([member.name], 'cloning', adoptClone);
+  }
+
+  /** @param changed the member to repair, and any other member whose status this may change */
+  #begin(changed: readonly [string, ...string[]], text: string, work: Work): void {
+    const [member] = changed;
     const { notBefore } = this.#past.get(member) ?? NO_PAST;
     if (this.#running.has(member) || notBefore > this.#context.clock.now()) return;
     const abort = new AbortController();
-    const ended = this.#run(repair, primary, abort.signal)
-      .then(() => this.#context.watch.refresh([member, primary]))
+    const ended = this.#run(member, work, abort.signal)
+      .then(() => this.#context.watch.refresh(changed))
       .finally(() => {
         this.#running.delete(member);
         this.#finished();
       });
-    this.#running.set(member, { text: `${action}: ${reason}`, abort, ended });
+    this.#running.set(member, { text, abort, ended });
   }
 
   /**
@@ -100,33 +118,29 @@ export class Repairs {
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));
   }
 
-  async #run(repair: Repair, primary: string, signal: AbortSignal): Promise<void> {
-    try {
-      await this.#repair(repair, primary, signal);
-      this.#succeeded(repair.member);
-    } catch (error) {
-      if (!signal.aborted) this.#failed(repair.member, (error as Error).message);
-    }
-  }
-
-  async #repair(
-    { member, action, reason }: Repair,
-    primary: string,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const context = forTask(this.#context, signal);
+  async #run(member: string, work: Work, signal: AbortSignal): Promise<void> {
     const report = (text: string): void => {
       const running = this.#running.get(member);
       if (running !== undefined) running.text = text;
     };
+    try {
+      await work(forTask(this.#context, signal), { member, signal, report });
+      this.#succeeded(member);
+    } catch (error) {
+      if (!signal.aborted) this.#failed(member, (error as Error).message);
+    }
+  }
+
+  async #repair(context: Context, { action, reason }: Repair, task: Rejoining): Promise<void> {
+    const { member, primary } = task;
     switch (action) {
       case 'rejoin':
         if (await killIfHung(context, member)) return;
-        return rejoin(context, { member, primary, signal, report });
+        return rejoin(context, task);
       case 'reroute':
-        return reroute(context, { member, primary, signal, report }, reason);
+        return reroute(context, task, reason);
       case 'purge relay log':
-        return purgeRelayLog(context, { member, primary, signal, report });
+        return purgeRelayLog(context, task);
       case 'detach':
         return detach(context, member);
       case 'release commits':

@@ -40,7 +40,7 @@ export interface Reseeding extends Rejoining {
  * would fail
  */
 export async function reseed(context: Context, task: Reseeding): Promise<void> {
-  const { clock, journal } = context;
+  const { clock } = context;
   const { member } = task;
   const began = clock.now();
   const unfit = await unfitDonors(context, task);
@@ -53,14 +53,36 @@ export async function reseed(context: Context, task: Reseeding): Promise<void> {
     if (!isDonorBusy(error) || other === undefined) throw error;
     return cloneFrom(context, task, other);
   });
-  const durationMs = clock.now() - began;
+  const { serverUuid } = task.before;
+  await finishReseed(context, task, { donor, durationMs: clock.now() - began, serverUuid });
+}
+
+/** A CLONE that has ended with the exit of mysqld. */
+interface Cloned {
+  readonly donor: string;
+  readonly durationMs: number;
+  /** The member's server UUID before the CLONE. */
+  readonly serverUuid: string | undefined;
+}
+
+/** A task on one member, which needs no primary. */
+export type MemberTask = Omit<Rejoining, 'primary'>;
+
+/** Records a finished CLONE, and waits for the member's restart. */
+export async function finishReseed(
+  context: Context,
+  task: MemberTask,
+  { donor, durationMs, serverUuid }: Cloned,
+): Promise<void> {
+  const { journal } = context;
+  const { member } = task;
   const seconds = (durationMs / 1000).toFixed(1);
   journal.note('RESEED_COMPLETED', `${member} was re-seeded from ${donor} in ${seconds} s`, {
     durationMs,
   });
   context.tally.reseed(member);
   task.report(`cloning from ${donor}: restarting with the cloned data`);
-  await started(context, task);
+  await started(context, task, serverUuid);
 }
 
 async function donorsFor(
@@ -115,12 +137,13 @@ async function cloneFrom(context: Context, task: Reseeding, donor: string): Prom
  */
 async function started(
   { watch, clock }: Context,
-  { member, before, signal }: Reseeding,
+  { member, signal }: MemberTask,
+  oldUuid: string | undefined,
 ): Promise<void> {
   const until = clock.now() + START_MS;
   const isBack = (): boolean =>
     responding(watch.known()).some(
-      ({ name, status }) => name === member && status.serverUuid !== before.serverUuid,
+      ({ name, status }) => name === member && status.serverUuid !== oldUuid,
     );
   while (!isBack() && clock.now() < until) await clock.sleep(POLL_MS, signal);
 }

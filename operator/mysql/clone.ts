@@ -23,20 +23,28 @@ const ER_RESTART_SERVER_FAILED = 3707;
 const ER_CLONE_DONOR = 3862;
 
 const PROGRESS = `SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate,
-  (SELECT PID FROM performance_schema.clone_status WHERE STATE = 'In Progress') AS session
-  FROM performance_schema.clone_progress`;
+  MAX(PID) AS session, MAX(SOURCE) AS source,
+  TIMESTAMPDIFF(MICROSECOND, MAX(status.BEGIN_TIME), NOW(3)) AS elapsed
+  FROM performance_schema.clone_progress
+    LEFT JOIN performance_schema.clone_status AS status ON status.STATE = 'In Progress'`;
 
-interface Progress {
+/** The state of a CLONE, as its recipient reports it. */
+export interface Progress {
   readonly done: number;
   readonly estimate: number;
   /** Connection ID of the CLONE statement; 0 when none runs. */
   readonly session: number;
+  readonly elapsedMs: number;
+  /** The donor as `host:port`; '' if it is not known. */
+  readonly source: string;
 }
 
 interface Reporting {
   readonly clock: Clock;
   /** Called with a progress message. */
-  readonly report: (text: string) => void;
+  readonly report: (text: string, progress: Progress) => void;
+  /** Detects the end of a CLONE that another task has started. */
+  readonly isOver?: () => Promise<boolean>;
   /** Overrides {@link STALLED_MS}. */
   readonly stalledMs?: number;
 }
@@ -51,34 +59,47 @@ export async function clone(
   donor: Endpoint,
   reporting: Reporting,
 ): Promise<void> {
-  const { host, port } = donor;
   await control.stopReplica();
   // Disconnect the readers, which would otherwise see CLONE drop one table after another.
   await control.run(
     'SET GLOBAL read_only = ON, GLOBAL super_read_only = OFF, GLOBAL offline_mode = ON',
   );
   await allowDonor(control, donor);
-  const copying = new AbortController();
-  const stalled = new AbortController();
-  void watchProgress(control, { ...reporting, stalled }, copying.signal);
+  await dropNamesWithBackticks(control);
   try {
-    await dropNamesWithBackticks(control);
-    await control.run(
-      `CLONE INSTANCE FROM '${USERS.replication}'@?:${port} IDENTIFIED BY ? ` +
-        cloneTls(control.address, donor),
-      CLONE_MS,
-      [host, control.replicationPassword],
-    );
+    await runClone(control, donor, reporting);
   } catch (error) {
-    stalled.signal.throwIfAborted();
     if (errnoOf(error) === ER_LOCK_WAIT_TIMEOUT) await rollBackPrepared(control);
     // After a disk error has closed the binary log index, every CLONE fails until mysqld restarts.
     if (errnoOf(error) === ER_IO_ERR_LOG_INDEX_READ) await control.restart();
     if (!isEndOfServer(error)) throw error;
-  } finally {
-    copying.abort();
   }
   await control.gone();
+}
+
+/** Runs the CLONE statement. If the task is canceled, this throws and the statement keeps running. */
+async function runClone(
+  control: MemberControl,
+  donor: Endpoint,
+  reporting: Reporting,
+): Promise<void> {
+  const sql =
+    `CLONE INSTANCE FROM '${USERS.replication}'@?:${donor.port} IDENTIFIED BY ? ` +
+    cloneTls(control.address, donor);
+  const lock = control.guardedLock();
+  const session = await lock.openForClone();
+  const over = new AbortController();
+  try {
+    control.guardedLock();
+    const copied = session.query(sql, CLONE_MS, [donor.host, control.replicationPassword]);
+    const end = (): void => over.abort();
+    void copied.then(end, end);
+    await watchClone(control, reporting, over.signal);
+    await copied;
+  } finally {
+    if (over.signal.aborted) await lock.endClone(session);
+    else session.end();
+  }
 }
 
 const allowDonor = (control: MemberControl, { host, port }: Endpoint): Promise<unknown> =>
@@ -122,34 +143,36 @@ export const isDonorBusy = (error: unknown): boolean =>
   errnoOf(error) === ER_CLONE_DONOR && /\b3634\b/.test((error as Error).message);
 
 /**
- * Reports the clone's progress. If the clone stops making progress, kills the CLONE statement, and
- * passes the reason to the AbortController `stalled`.
+ * Reports the progress of the member's CLONE, until `over` aborts or {@link Reporting.isOver} holds.
+ * @throws Error if the task is canceled, or if the CLONE made no progress and was killed
  */
-async function watchProgress(
+export async function watchClone(
   control: MemberControl,
-  { clock, report, stalled, stalledMs = STALLED_MS }: Reporting & { stalled: AbortController },
-  signal: AbortSignal,
+  { clock, report, isOver, stalledMs = STALLED_MS }: Reporting,
+  over?: AbortSignal,
 ): Promise<void> {
-  const began = clock.now();
-  let last = { done: 0, at: began };
-  while (!signal.aborted) {
+  let last = { done: 0, at: clock.now() };
+  const hasEnded = (): boolean => over?.aborted === true;
+  while (!hasEnded()) {
+    control.guardedLock();
+    if (await isOver?.()) return;
     const progress = await askProgress(control).catch(() => undefined);
-    if (progress !== undefined && !signal.aborted) {
+    if (progress !== undefined && !hasEnded()) {
       const now = clock.now();
       if (progress.done !== last.done) last = { done: progress.done, at: now };
-      report(describe(progress, now - began));
+      report(describe(progress), progress);
       if (progress.session !== 0 && now - last.at > stalledMs) {
-        stalled.abort(new Error(`its clone made no progress after ${mega(progress.done)} MB`));
         await kill(control, progress.session);
+        throw new Error(`its clone made no progress after ${mega(progress.done)} MB`);
       }
     }
-    await clock.sleep(PROGRESS_MS, signal).catch(() => undefined);
+    await clock.sleep(PROGRESS_MS, over).catch(() => undefined);
   }
 }
 
 const mega = (bytes: number): string => (bytes / 1e6).toFixed(0);
 
-const describe = ({ done, estimate }: Progress, elapsedMs: number): string =>
+const describe = ({ done, estimate, elapsedMs }: Progress): string =>
   `${mega(done)} of ${mega(estimate)} MB, ${(done / Math.max(1, elapsedMs) / 1000).toFixed(1)} MB/s`;
 
 /**
@@ -164,5 +187,11 @@ const askProgress = (control: MemberControl): Promise<Progress> =>
   control.inOwnSession(async (session) => {
     const [row] = await session.query(PROGRESS, QUICK_MS);
     const number = (column: string): number => Number(row?.[column] ?? 0);
-    return { done: number('done'), estimate: number('estimate'), session: number('session') };
+    return {
+      done: number('done'),
+      estimate: number('estimate'),
+      session: number('session'),
+      elapsedMs: number('elapsed') / 1000,
+      source: typeof row?.['source'] === 'string' ? row['source'] : '',
+    };
   });

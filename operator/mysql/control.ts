@@ -75,7 +75,7 @@ export interface ControlOptions {
 /**
  * Runs the statements that change a member. Every method is idempotent, and throws NotLeadingError,
  * DeadlineError or SessionError when it fails. Statements run in the session that holds the leader
- * election lock on the member. Only the epoch row is written in a separate session.
+ * election lock on the member. Only the epoch row and CLONE use a separate session.
  */
 export class MemberControl {
   readonly name: string;
@@ -135,8 +135,13 @@ export class MemberControl {
     deadlineMs = QUICK_MS,
     values: readonly unknown[] = [],
   ): Promise<readonly Row[]> {
+    return this.guardedLock().run(sql, deadlineMs, values);
+  }
+
+  /** The member's lock. Throws if the guard does. */
+  guardedLock(): MemberLock {
     this.#options.guard?.();
-    return this.#options.lock.run(sql, deadlineMs, values);
+    return this.#options.lock;
   }
 
   /** Runs a statement FOR CHANNEL `channel`, where '' is the default channel. */

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { MemberAddress } from '../../common/mysql/members.ts';
-import { MEMBER_LOCK } from '../../common/names.ts';
+import { CLONE_LOCK, MEMBER_LOCK } from '../../common/names.ts';
 import type { Clock, Platform } from '../ports.ts';
 import type { Login, OpenSession, Row, AdminSession } from './session.ts';
 
@@ -13,7 +13,7 @@ const IDLE_SECONDS = 20;
 const KEEP_ALIVE_MS = 5000;
 const CONNECT_MS = 1000;
 /**
- * A statement whose timeout exceeds this many milliseconds counts as long-running, like CLONE.
+ * A statement whose timeout exceeds this many milliseconds counts as long-running.
  * While such a statement runs, the session rejects all others.
  */
 const LONG_MS = 60_000;
@@ -28,9 +28,14 @@ export class NotLeadingError extends Error {
 
 /**
  * Takes the member's lock, and a second lock with a random name. The second lock identifies this
- * session even if mysqld restarts and reuses connection IDs.
+ * session even if mysqld restarts and reuses connection IDs. Then checks for a CLONE, which
+ * only an earlier holder of the member's lock can have prepared.
  */
-const TAKE = 'SELECT GET_LOCK(?, 0) AS got, GET_LOCK(?, 0) AS marked';
+const TAKE = `SELECT GET_LOCK(?, 0) AS got, GET_LOCK(?, 0) AS marked, IS_USED_LOCK('${CLONE_LOCK}') AS cloner`;
+export const TAKE_CLONE_LOCK = `DO GET_LOCK('${CLONE_LOCK}', 0)`;
+export const RELEASE_CLONE_LOCK = `DO RELEASE_LOCK('${CLONE_LOCK}')`;
+export const CLONER = `SELECT IS_USED_LOCK('${CLONE_LOCK}') AS cloner`;
+const SESSION_TIMEOUTS = `SET SESSION wait_timeout = ${IDLE_SECONDS}, SESSION lock_wait_timeout = 5`;
 const HOLDERS = 'SELECT IS_USED_LOCK(?) AS id, IS_USED_LOCK(?) AS marked';
 
 /** The dependencies of the members' locks. */
@@ -43,7 +48,7 @@ export interface LockAccess {
 
 /**
  * The operator's leader election lock (GET_LOCK) on one member, with the session that holds it. All
- * statements that change the member run in that session.
+ * statements that change the member run in that session, except CLONE: see {@link openForClone}.
  */
 export class MemberLock {
   readonly member: MemberAddress;
@@ -59,6 +64,8 @@ export class MemberLock {
   /** The number of statements in flight. `#long` counts the long-running ones among them. */
   #running = 0;
   #long = 0;
+  /** The connection ID of the session that held the clone lock at the last check; 0 for none. */
+  #cloner = 0;
   #usedAt = 0;
   /**
    * The random name of a second lock that the session takes. This name identifies the session even
@@ -77,11 +84,14 @@ export class MemberLock {
     return this.#session?.alive === true;
   }
 
-  /**
-   * Whether the session is running a CLONE. Other statements are rejected until the CLONE finishes.
-   */
+  /** Whether a CLONE is replacing the member's data, whichever operator has started it. */
+  get isCloning(): boolean {
+    return this.held && this.#cloner > 0;
+  }
+
+  /** Whether statements are rejected, because a CLONE or another long statement is running. */
   get occupied(): boolean {
-    return this.#long > 0;
+    return this.#long > 0 || this.isCloning;
   }
 
   /** Takes the lock if it is free. Never rejects. */
@@ -148,13 +158,57 @@ export class MemberLock {
     deadlineMs: number,
     values: readonly unknown[] = [],
   ): Promise<readonly Row[]> {
+    // Behind a long statement, this one would time out, and a timeout kills the session.
+    if (this.occupied) throw new NotLeadingError(`${this.member.name} is being re-seeded`);
+    return this.#run(sql, deadlineMs, values);
+  }
+
+  /**
+   * Opens the session for a CLONE, which may take hours. In the lock's session, the CLONE would keep
+   * the member's lock from the next operator, which would have to kill it.
+   * This session holds the clone lock instead, and takes it while the member's lock is still held.
+   * Every later holder of the member's lock therefore sees it, and leaves the member alone.
+   * The caller passes the session to {@link endClone}, or ends it to leave the CLONE running.
+   * @throws NotLeadingError if the member's lock is not held, or another CLONE is running
+   */
+  async openForClone(): Promise<AdminSession> {
+    const session = await this.#open();
+    try {
+      await session.query(SESSION_TIMEOUTS, CONNECT_MS);
+      await session.query(TAKE_CLONE_LOCK, CONNECT_MS);
+      await this.checkClone();
+      if (this.#cloner === session.id) return session;
+      throw new NotLeadingError(`${this.member.name} is being re-seeded`);
+    } catch (error) {
+      session.end();
+      throw error;
+    }
+  }
+
+  /** Ends the session of a CLONE that has failed, and accepts statements again. Never rejects. */
+  async endClone(session: AdminSession): Promise<void> {
+    await session.query(RELEASE_CLONE_LOCK, CONNECT_MS).catch(() => undefined);
+    session.end();
+    await this.checkClone().catch(() => undefined);
+  }
+
+  /**
+   * Updates {@link isCloning}.
+   * @throws NotLeadingError or DeadlineError, as {@link run} does
+   */
+  async checkClone(): Promise<void> {
+    const [row] = await this.#run(CLONER, CONNECT_MS);
+    this.#cloner = Number(row?.['cloner'] ?? 0);
+  }
+
+  async #run(
+    sql: string,
+    deadlineMs: number,
+    values: readonly unknown[] = [],
+  ): Promise<readonly Row[]> {
     const session = this.#session;
-    const { name } = this.member;
     if (session?.alive !== true)
-      throw new NotLeadingError(`this operator does not hold the lock of ${name}`);
-    // Reject the statement while a CLONE runs. The statement would queue behind the CLONE and time
-    // out, and a timeout kills the session along with its CLONE.
-    if (this.occupied) throw new NotLeadingError(`${name} is being re-seeded`);
+      throw new NotLeadingError(`this operator does not hold the lock of ${this.member.name}`);
     const long = Number(deadlineMs > LONG_MS);
     this.#running += 1;
     this.#long += long;
@@ -189,7 +243,8 @@ export class MemberLock {
   /** Sends a no-op on an idle session, so that mysqld does not close it. */
   async keepAlive(now: number): Promise<void> {
     if (!this.isIdle(now)) return;
-    await this.run('DO 0', CONNECT_MS).catch(() => undefined);
+    const statement = this.isCloning ? this.checkClone() : this.run('DO 0', CONNECT_MS);
+    await statement.catch(() => undefined);
   }
 
   /**
@@ -224,15 +279,13 @@ export class MemberLock {
   async #take(): Promise<boolean> {
     const session = await this.#open();
     try {
-      await session.query(
-        `SET SESSION wait_timeout = ${IDLE_SECONDS}, SESSION lock_wait_timeout = 5`,
-        CONNECT_MS,
-      );
+      await session.query(SESSION_TIMEOUTS, CONNECT_MS);
       const mark = `holdfast.${randomUUID()}`;
       const [row] = await session.query(TAKE, CONNECT_MS, [MEMBER_LOCK, mark]);
       if (row?.['got'] === 1 && session.alive && !this.#closed) {
         this.#session = session;
         this.#mark = mark;
+        this.#cloner = Number(row['cloner'] ?? 0);
         this.#usedAt = this.#access.clock.now();
         void session.lost.then(this.#lost);
         return true;

@@ -218,6 +218,8 @@ export interface Mysqld {
   readonly variablesInfo: Readonly<Record<string, string>>[];
   readonly sessions: Map<number, ServerSession>;
   lockHolder: ServerSession | undefined;
+  /** The session that holds the clone lock, and whether another operator has acted since. */
+  cloner: { readonly session: ServerSession; isStale: boolean } | undefined;
   /** The commits that are waiting for an acknowledgment, in binary log order. */
   readonly hung: HungCommit[];
   /** The keys whose rows are locked by in-flight writes. */

@@ -125,14 +125,18 @@ export class Simulation {
     this.#mayClone = schedule.rewind !== 'required';
     this.#gapMs = schedule.gapMs ?? Infinity;
     this.#failovers = schedule.failovers ?? Infinity;
-    const { seed, lease } = schedule;
+    const { seed, lease, clones = Infinity } = schedule;
+    let cloned = 0;
     this.world = newWorld({
       seed,
       hasLease: lease,
       tell,
       initialized: false,
-      watchStatement: (member, session, sql) =>
-        this.#faults.statement(member, session.toPeer.to, sql),
+      watchStatement: (member, session, sql) => {
+        if (sql.startsWith('CLONE ') && (cloned += 1) > clones)
+          throw new Violation('a clone is not repeated', `${member.name} gets CLONE ${cloned}`);
+        this.#faults.statement(member, session.toPeer.to, sql);
+      },
     });
     const { timeline, random, members } = this.world;
     for (const member of members) {

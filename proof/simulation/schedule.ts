@@ -159,6 +159,8 @@ export interface Schedule {
   readonly slowSyncMs?: number;
   /** The maximum allowed number of failovers. */
   readonly failovers?: number;
+  /** The maximum allowed number of CLONE statements. */
+  readonly clones?: number;
   /**
    * How a failed primary rejoins. `unsupported`: it cannot rewind its binary log, as in holdfast
    * 0.3.0. `required`: it must rewind, and any CLONE fails the run.

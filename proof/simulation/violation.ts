@@ -20,6 +20,7 @@ export type Rule =
   | 'only a crashed log is cut'
   | 'an old primary needs no clone'
   | 'no clone without room'
+  | 'a clone is not repeated'
   | 'overload is not failure'
   | 'writes resume'
   | 'replicas return to their proxies'

@@ -261,6 +261,12 @@ const LOCKS: readonly Mutant[] = [
     edits: [mysql('member-lock', 'if (id > 0 && id !== this.#session?.id)', 'if (id < 0)')],
   },
   {
+    name: 'clone-unnoticed',
+    scenario: 'clone-outlives-operator-kill',
+    rule: "An operator leaves a member alone while another operator's CLONE runs.",
+    edits: [mysql('member-lock', "Number(row['cloner'] ?? 0)", '0')],
+  },
+  {
     name: 'kill-without-lease',
     scenario: 'sleepy-operator',
     rule: "Only the Lease holder kills another operator's sessions.",

@@ -4,7 +4,7 @@ import { Violation } from '../violation.ts';
 import { checkUnloggedStays } from './bypass.ts';
 import { clonedDisk } from './disk.ts';
 import { checkRoom } from './full-disk.ts';
-import { type Done, type Outcome, type ServerSession, ModelError } from './protocol.ts';
+import { type Done, type Outcome, type ServerSession, ModelError, OK } from './protocol.ts';
 
 /** How long it takes to copy all files, ms. */
 const FILES_MS = [300, 3000] as const;
@@ -18,6 +18,28 @@ const donorError = (message: string): Outcome => ({
   errno: 3862,
   message: `Clone Donor Error: ${message}`,
 });
+
+export const takeCloneLock: Handler = (mysqld, session, { done }) => {
+  mysqld.cloner ??= { session, isStale: false };
+  done(OK);
+};
+
+export const releaseCloneLock: Handler = (mysqld, session, { done }) => {
+  if (mysqld.cloner?.session === session) mysqld.cloner = undefined;
+  done(OK);
+};
+
+/**
+ * Whether a session has the lock for a state-changing statement. CLONE needs the clone lock, with
+ * no change by another operator since that was taken. Any other statement needs the member's lock,
+ * and no CLONE may be running.
+ */
+export function mayChange(mysqld: Mysqld, session: ServerSession, sql: string): boolean {
+  const { cloner, lockHolder, receivesCopy } = mysqld;
+  if (sql.startsWith('CLONE ')) return cloner?.session === session && !cloner.isStale;
+  if (cloner !== undefined && cloner.session.peer !== session.peer) cloner.isStale = true;
+  return lockHolder === session && receivesCopy === undefined;
+}
 
 /**
  * Models how the operator tests a donor: with a CLONE into an invalid directory. That CLONE always
@@ -83,8 +105,7 @@ class SimulatedCopy implements Copy {
     );
     member.loseData();
     // The operator's session keeps running the CLONE after the operator disconnects. The session
-    // also keeps holding the leader election lock on this member, so only a KILL frees that lock
-    // early.
+    // also keeps its locks.
     if (session.running !== undefined)
       Object.assign(session.running, {
         outlivesClient: true,

@@ -30,6 +30,7 @@ export class SimulatedMysqld implements Mysqld {
   readonly variablesInfo: Readonly<Record<string, string>>[] = [];
   readonly sessions = new Map<number, ServerSession>();
   lockHolder: ServerSession | undefined;
+  cloner: Mysqld['cloner'];
   readonly hung: HungCommit[] = [];
   readonly lockedKeys = new Set<string>();
   readonly waitingForDisk = new Set<ServerSession>();
@@ -38,7 +39,7 @@ export class SimulatedMysqld implements Mysqld {
   readonly #waiters: { readonly holds: () => boolean; readonly done: () => void }[] = [];
   #lastSession = 10;
   /** The session whose wait_timeout timer is running. */
-  #watched: ServerSession | undefined;
+  readonly #watched = new Set<ServerSession>();
 
   constructor(member: ModelMember, process: Process) {
     this.member = member;
@@ -92,7 +93,7 @@ export class SimulatedMysqld implements Mysqld {
     this.#respond(session, statement, outcome);
     const next = session.queue.shift();
     if (next !== undefined) this.receive(session, next);
-    if (session === this.lockHolder) this.#watchIdle(session);
+    if (session === this.lockHolder || session === this.cloner?.session) this.#watchIdle(session);
   }
 
   #respond(session: ServerSession, statement: number, outcome: Outcome): void {
@@ -105,12 +106,12 @@ export class SimulatedMysqld implements Mysqld {
   }
 
   /**
-   * Closes an idle session after wait_timeout. The simulation models the timeout only for the
-   * session that holds the operator's lock, because closing that session releases the lock.
+   * Closes an idle session after wait_timeout. The simulation models the timeout only for a
+   * session that holds an operator's lock, because closing that session releases the lock.
    */
   #watchIdle(session: ServerSession): void {
-    if (this.#watched === session) return;
-    this.#watched = session;
+    if (this.#watched.has(session)) return;
+    this.#watched.add(session);
     this.#idleAfter(session, session.waitTimeoutMs);
   }
 
@@ -121,7 +122,7 @@ export class SimulatedMysqld implements Mysqld {
       () => {
         const leftMs = session.spokeAt + session.waitTimeoutMs - timeline.now;
         if (!this.sessions.has(session.id)) return;
-        if (session.running !== undefined) this.#watched = undefined;
+        if (session.running !== undefined) this.#watched.delete(session);
         else if (leftMs > 1e-6) this.#idleAfter(session, leftMs);
         else this.endSession(session);
       },
@@ -148,6 +149,7 @@ export class SimulatedMysqld implements Mysqld {
     session.running = undefined;
     this.sessions.delete(session.id);
     if (this.lockHolder === session) this.lockHolder = undefined;
+    if (this.cloner?.session === session) this.cloner = undefined;
     running?.interrupt?.(ER_QUERY_INTERRUPTED);
   }
 

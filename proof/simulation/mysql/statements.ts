@@ -14,6 +14,11 @@ import {
   VARIABLES_STATEMENT,
 } from '../../../operator/mysql/inspection.ts';
 import { LOAD_STATEMENT } from '../../../operator/mysql/load.ts';
+import {
+  CLONER,
+  RELEASE_CLONE_LOCK,
+  TAKE_CLONE_LOCK,
+} from '../../../operator/mysql/member-lock.ts';
 import { THREADS_STATEMENT } from '../../../operator/mysql/process-list.ts';
 import {
   KILL_STATEMENT,
@@ -34,7 +39,7 @@ import {
   waitingApplier,
 } from './applier-statements.ts';
 import { addPurged } from './bypass.ts';
-import { clone, trialClone } from './clone.ts';
+import { clone, mayChange, releaseCloneLock, takeCloneLock, trialClone } from './clone.ts';
 import { fullDisks } from './full-disk.ts';
 import { latestEpoch, read } from './gateway-reads.ts';
 import { afterTable, listWaits, pageCounters } from './hung-files.ts';
@@ -84,7 +89,7 @@ const getLock: Handler = (mysqld, session, { values, done }) => {
   session.mark = String(values[1]);
   const got = mysqld.lockHolder === undefined || mysqld.lockHolder === session;
   if (got) mysqld.lockHolder = session;
-  done({ rows: [{ got: Number(got) }] });
+  done({ rows: [{ got: Number(got), cloner: mysqld.cloner?.session.id ?? null }] });
 };
 
 const holders: Handler = ({ lockHolder, sessions }, _, { values, done }) => {
@@ -200,6 +205,9 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
     respond(({ lockHolder }) => ({ free: Number(lockHolder === undefined) })),
   ],
   ['SELECT IS_USED_LOCK(?) AS id', holders],
+  [TAKE_CLONE_LOCK, takeCloneLock],
+  [RELEASE_CLONE_LOCK, releaseCloneLock],
+  [CLONER, respond(({ cloner }) => ({ cloner: cloner?.session.id ?? null }))],
   [APPLIER_ERRORS_STATEMENT, applierErrors],
   [WAITING_APPLIER_STATEMENT, waitingApplier],
   [`KILL ${COORDINATOR_ID}`, killApplier],
@@ -315,7 +323,7 @@ export function execute(mysqld: Mysqld, session: ServerSession, statement: State
       if (session.user === USERS.operator) {
         world.watchStatement(member, session, statement.sql);
         if (!mysqld.process.alive) return;
-        if (kind === 'change' && mysqld.lockHolder !== session)
+        if (kind === 'change' && !mayChange(mysqld, session, statement.sql))
           world.checks.withoutLock(member, statement.sql);
       }
       handler(mysqld, session, statement);

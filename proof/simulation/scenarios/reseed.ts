@@ -1,10 +1,44 @@
-import { fault, scenario, type Scenario } from './scenario.ts';
+import type { Fault } from '../schedule.ts';
+import { after, fault, scenario, type Scenario } from './scenario.ts';
+
+const NEEDS_CLONE: readonly Fault[] = [
+  fault({ at: 4000, kind: 'purge', target: 0, forMs: 1 }),
+  fault({ at: 5000, kind: 'lose-disk', target: 2, forMs: 300 }),
+];
+const ONE_CLONE = { operators: 2, lease: true, clones: 1 } as const;
+
+/** Scenarios in which the active operator changes during a re-seed. */
+const TAKEOVERS: readonly Scenario[] = [
+  ...(['operator-kill', 'operator-pause', 'lease-lost'] as const).map((kind) =>
+    scenario(
+      `clone-outlives-${kind}`,
+      'The other operator takes over during the CLONE of R2, and lets it finish.',
+      [...NEEDS_CLONE, fault({ at: 5000, on: after('CLONE'), kind, target: 2, forMs: 9000 })],
+      ONE_CLONE,
+    ),
+  ),
+  scenario(
+    'late-clone',
+    'An operator freezes just before its CLONE, and resumes after the other has taken over.',
+    [
+      ...NEEDS_CLONE,
+      fault({
+        at: 5000,
+        on: after('clone_valid_donor_list'),
+        kind: 'operator-pause',
+        target: 2,
+        forMs: 9000,
+      }),
+    ],
+    { operators: 2, lease: true },
+  ),
+];
 
 /**
  * Scenarios in which replicas run out of disk space. The simulation's model of a full disk covers
  * only these cases, so randomly generated scenarios never fill a disk.
  */
-export const RESEEDS: readonly Scenario[] = [
+const FULL_DISKS: readonly Scenario[] = [
   scenario('disks-full', 'The appliers of R1 and R2 fail on full disks, and resume later.', [
     fault({ at: 5000, kind: 'disk-full', target: 1, forMs: 12_000 }),
     fault({ at: 5000, kind: 'disk-full', target: 2, forMs: 12_000 }),
@@ -15,3 +49,5 @@ export const RESEEDS: readonly Scenario[] = [
     fault({ at: 6000, kind: 'purge', target: 0, forMs: 1 }),
   ]),
 ];
+
+export const RESEEDS: readonly Scenario[] = [...TAKEOVERS, ...FULL_DISKS];
