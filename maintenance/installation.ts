@@ -1,5 +1,6 @@
 import type { OperatorResponse, Order } from '../common/deployment/operator-api.ts';
 import type { Store } from '../common/deployment/store.ts';
+import type { MemberProgress } from '../common/health/member-progress.ts';
 import type { Logins } from '../migrate/state.ts';
 import type { OperatorView } from '../operator/view.ts';
 import type { Databases } from './databases/home.ts';
@@ -79,6 +80,8 @@ export interface ObservedProcess extends Unit {
   readonly state: string;
   /** Why the process keeps failing, phrased to follow its name in a sentence. */
   readonly problem?: string | undefined;
+  /** Set while a member's mysqld is starting or shutting down. */
+  readonly progress?: MemberProgress;
 }
 
 /** The part of the status that operations need. */

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 const LEAST_BYTES = 65_536;
 
 /** The bytes that a process has read from and written to files. 0 if that is unknown. */
-function ioBytesOf(pid: number): number {
+export function ioBytesOf(pid: number): number {
   try {
     const counters = readFileSync(`/proc/${pid}/io`, 'utf8').matchAll(/^[rw]char: (\d+)/gm);
     return counters.reduce((sum, [, bytes]) => sum + Number(bytes), 0);

@@ -34,6 +34,7 @@ import {
 } from './in-pods.ts';
 import { loginStore, recordStore } from './installation/stores.ts';
 import { logs } from './logs.ts';
+import { memberStateIn, readMemberState } from './member-state.ts';
 import { componentOf, podsOf, stateOf, type Pod } from './objects.ts';
 import { placementWarnings } from './placement.ts';
 import { READ_INFO, withRedisInfo } from './redis-status.ts';
@@ -114,11 +115,6 @@ async function backupStatus(
   return JSON.parse(await output.catch(() => 'null')) as BackupView | null;
 }
 
-/**
- * Prints why a member's mysqld keeps failing. The pod's entrypoint (charts-ts/scripts/mysql.sh)
- * writes this file.
- */
-const READ_PROBLEM = 'cat /run/mysqld/problem';
 /**
  * Builds a bash script that sends an HTTP GET. It avoids Node.js, because a second Node.js process
  * would count against the container's memory limit.
@@ -204,9 +200,9 @@ async function statusOfAll(kube: Kube): Promise<StatusView> {
 async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
   // The status omits earlier events on an error, because the user may not read ConfigMaps.
   const history = storedHistory(kube).catch(() => undefined);
-  const [problems, redis, sentinels, zones, backup, operator, leader, virtualIp] =
-    await Promise.all([
-      outputs(kube, pods, WORKLOADS.mysql, READ_PROBLEM),
+  const [members, redis, sentinels, zones, backup, operator, leader, virtualIp] = await Promise.all(
+    [
+      outputs(kube, pods, WORKLOADS.mysql, readMemberState()),
       outputs(kube, pods, WORKLOADS.redis, READ_INFO.redis),
       outputs(kube, pods, WORKLOADS.sentinel, READ_INFO.sentinel),
       zonesIn(kube),
@@ -219,7 +215,8 @@ async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
       // The status omits the virtual IP on an error, because the user may lack access to keepalived's
       // namespace.
       observeVirtualIp(kube, pods, { agentTimeoutMs: 5000 }).catch(() => undefined),
-    ]);
+    ],
+  );
   const { entries = [] } = (await history) ?? {};
   const started = pods
     .flatMap(({ status: { startTime } }) => startTime?.toString() ?? [])
@@ -230,10 +227,9 @@ async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
     processes: pods
       .flatMap((pod) => rowOf(pod, operator, leader))
       .map((row) => {
-        const problem = problems.get(row.name) ?? '';
         const info = redis.get(row.name) ?? sentinels.get(row.name);
         if (info !== undefined) return withRedisInfo(row, info, sentinels.size > 0);
-        return { ...row, ...(problem === '' ? {} : { problem }) };
+        return { ...row, ...memberStateIn(members.get(row.name) ?? '') };
       }),
     warnings: placementWarnings(pods, zones),
     operator,

@@ -63,6 +63,7 @@ const withoutHealthyProxies = (status: StackStatus): StackStatus => ({
 /** What the table shows, apart from the times that advance at rest. */
 const contentOf = (status: StackStatus): unknown => [
   processLines(status.processes, status.operator),
+  status.processes.map(({ progress }) => progress),
   status.events,
   status.shards,
   status.migration,

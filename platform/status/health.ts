@@ -1,4 +1,5 @@
 import type { SpaceWarning } from '../../backup/status.ts';
+import { describeProgress } from '../../common/health/member-progress.ts';
 import type { TableRow } from './process.ts';
 import type { StatusView } from './view.ts';
 
@@ -12,11 +13,12 @@ export interface HealthProblem {
 
 /** Describes a process that does not work fully; undefined if it does. */
 export function processProblem(row: TableRow): string | undefined {
-  const { name, state, health, problem, inService } = row;
+  const { name, state, health, problem, progress, inService } = row;
   if (problem !== undefined)
     return inService === false
       ? `${name} is withdrawn from service, because it ${problem}`
       : `${name} ${problem}`;
+  if (progress !== undefined) return `${name} ${describeProgress(progress)}`;
   if (state === 'stopping') return undefined;
   if (state !== 'running') return `${name} is not running: ${state}`;
   if (health === 'silent') return `${name} does not respond`;

@@ -1,3 +1,5 @@
+import type { MemberProgress } from '../../common/health/member-progress.ts';
+
 /** The kind of a process. It determines the stop order and the position in the status table. */
 export type ProcessKind =
   | 'mysql'
@@ -25,7 +27,7 @@ export interface ProcessStatus {
   readonly port: number;
   /** Name and version of the program. */
   readonly version?: string;
-  /** `stopping` means that the process is being removed from the stack. */
+  /** `stopping` means that the process is being removed from the stack, or shuts down slowly. */
   readonly state: State | 'stopping';
   readonly restarts: number;
   /** When the current run began, ISO 8601. */
@@ -36,6 +38,8 @@ export interface ProcessStatus {
    * has damaged data: …".
    */
   readonly problem?: string;
+  /** Set while a member's mysqld is starting or shutting down. */
+  readonly progress?: MemberProgress;
   /** False while the process is withdrawn from service. Otherwise omitted. */
   readonly inService?: false;
 }

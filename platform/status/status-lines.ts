@@ -70,9 +70,11 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
   );
 }
 
-/** One line for each failing process, with the cause and the suggested fix. */
+/** One line for each failing process, with the cause and the fix, or with a slow member's progress. */
 const problemsOf = (processes: readonly TableRow[]): readonly string[] =>
-  processes.flatMap((row) => (row.problem === undefined ? [] : (processProblem(row) ?? [])));
+  processes.flatMap((row) =>
+    (row.problem ?? row.progress) === undefined ? [] : (processProblem(row) ?? []),
+  );
 
 function addressOf({ url, namespace = '', databaseOnly, gateway }: StatusView): string {
   if (url === undefined) return `namespace ${namespace}`;

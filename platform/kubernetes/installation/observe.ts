@@ -10,6 +10,7 @@ import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Pod } from '../../../common/kubernetes-client/resources.ts';
 import type { Observation, ObservedProcess } from '../../../maintenance/installation.ts';
 import type { OperatorView } from '../../../operator/view.ts';
+import { memberStateIn, readMemberState } from '../member-state.ts';
 import { componentOf, isOver, stateOf } from '../objects.ts';
 
 const RESPONSE_MS = 5000;
@@ -46,14 +47,10 @@ export function operatorAmong(pods: readonly Pod[]): Promise<OperatorView | null
   return Promise.any(acting).catch(() => null);
 }
 
-/**
- * Reads why a member's mysqld keeps failing, from the file that the pod's entrypoint
- * (charts-ts/scripts/mysql.sh) writes.
- */
-async function memberProblem(kube: Kube, pod: string): Promise<string | undefined> {
+async function memberState(kube: Kube, pod: string): Promise<Partial<ObservedProcess>> {
   const where = { pod, container: WORKLOADS.mysql };
-  const read = kube.exec(where, 'cat /run/mysqld/problem', { timeoutMs: RESPONSE_MS });
-  return (await read.catch(() => '')).trim() || undefined;
+  const read = kube.exec(where, readMemberState(), { timeoutMs: RESPONSE_MS });
+  return memberStateIn(await read.catch(() => ''));
 }
 
 /**
@@ -67,10 +64,10 @@ export async function observe(kube: Kube): Promise<Observation> {
     pods.map(async (pod): Promise<ObservedProcess> => {
       const { name } = pod.metadata;
       const member = operator?.members.find((one) => one.name === name);
-      const problem = member?.role === 'unreachable' ? await memberProblem(kube, name) : undefined;
+      const own = member?.role === 'unreachable' ? await memberState(kube, name) : {};
       const workload = componentOf(pod);
       const kind = workload === WORKLOADS.edge ? 'nginx' : workload;
-      return { name, kind, state: stateOf(pod), problem };
+      return { name, kind, state: stateOf(pod), ...own };
     }),
   );
   const hasBackups = (await kube.find('statefulSets', WORKLOADS.backup)) !== undefined;

@@ -205,7 +205,7 @@ function stopRequests(display: Display): StopRequests {
   let failure: Error | undefined;
   const request = (why: string): void => {
     if (!stopping.signal.aborted) return stopping.abort(new Error(why));
-    display.say('Shutdown is already in progress. It can take up to 30 seconds.');
+    display.say('Shutdown is already in progress. A large database can take minutes.');
   };
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.on(name, () => request(name));

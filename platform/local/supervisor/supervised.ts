@@ -1,6 +1,8 @@
 import { spawn } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { MemberProgress } from '../../../common/health/member-progress.ts';
+import { ioBytesOf } from '../../../common/system/io-progress.ts';
 import {
   cpuUse,
   endGroup,
@@ -42,6 +44,9 @@ interface Outcome extends Omit<Ending, 'respondedMs'> {
   readonly asked: 'restart' | 'nothing';
 }
 
+/** A start or a shutdown that takes less time shows no progress, ms. */
+const SLOW_MS = 5000;
+
 const NOT_STARTED: Outcome = { asked: 'nothing', wasKilled: false };
 
 /** A process that is restarted whenever it exits, until it is stopped. */
@@ -51,6 +56,7 @@ export class Supervised {
   readonly #listener: Listener;
   readonly #restarts = new Restarts();
   #state: State = 'stopped';
+  #enteredAt = 0;
   /** When the current run first passed its readiness probe. */
   #respondedAt: number | undefined;
   #run: Run | undefined;
@@ -76,6 +82,15 @@ export class Supervised {
   /** The current run, or undefined while the process is not running. */
   get run(): Readonly<Run> | undefined {
     return this.#run;
+  }
+
+  /** The progress of a member's slow start or shutdown, if the system counts file I/O. */
+  get progress(): MemberProgress | undefined {
+    const isSlow = this.#state !== 'running' && performance.now() - this.#enteredAt > SLOW_MS;
+    if (this.spec.kind !== 'mysql' || this.#run === undefined || !isSlow) return undefined;
+    const ioBytes = ioBytesOf(this.#run.pid);
+    if (ioBytes === 0) return undefined;
+    return { phase: this.#state === 'stopped' ? 'stopping' : 'starting', ioBytes };
   }
 
   start(): void {
@@ -110,6 +125,7 @@ export class Supervised {
 
   #enter(state: State): void {
     this.#state = state;
+    this.#enteredAt = performance.now();
     this.#listener.onChange();
   }
 

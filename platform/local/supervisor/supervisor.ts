@@ -145,17 +145,18 @@ export class Supervisor {
 
   get processes(): readonly ProcessStatus[] {
     const leaving = new Set([...this.#leaving].map(({ spec }) => spec.name));
-    return this.#processes.map(({ spec, state, restarts, run }) => ({
+    return this.#processes.map(({ spec, state, restarts, run, progress }) => ({
       name: spec.name,
       kind: spec.kind,
       pid: run?.pid ?? null,
       port: spec.port,
       ...(spec.version === undefined ? {} : { version: spec.version }),
-      state: leaving.has(spec.name) ? 'stopping' : state,
+      state: leaving.has(spec.name) ? 'stopping' : (progress?.phase ?? state),
       restarts,
       startedAt: run === undefined ? null : new Date(run.startedAt).toISOString(),
       health: run?.health ?? 'unknown',
       ...this.#selfTests.stateOf(spec),
+      ...(progress && { progress }),
       ...(spec.recovery?.problem === undefined ? {} : { problem: spec.recovery.problem }),
     }));
   }
