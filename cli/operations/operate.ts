@@ -1,3 +1,4 @@
+import { NO_TIMEOUT_MS } from '../../common/async/wait.ts';
 import {
   OPERATOR_API,
   type FailoverOffer,
@@ -26,11 +27,6 @@ const PAUSE_MS = 30_000;
 const PLAN_MS = 15_000;
 /** Timeout for a forced failover. Members may have a large backlog of transactions to apply. */
 const FAILOVER_MS = 120_000;
-/**
- * Timeout for `data keep` and `data discard`, which can include a switchover and converting tables
- * to InnoDB.
- */
-const DATA_MS = 3_600_000;
 
 /** `holdfast status`: prints the processes, replication state and recent events. */
 export async function status(where: Where & { readonly json?: boolean }): Promise<number> {
@@ -141,8 +137,9 @@ const decideOnData =
       print('Canceled. Nothing was changed.');
       return EXIT.failed;
     }
+    // Converting tables to InnoDB takes as long as copying them.
     const body = { member, confirm: 'yes' };
-    show(where, await stack.sendToOperator({ path, body, timeoutMs: DATA_MS }));
+    show(where, await stack.sendToOperator({ path, body, timeoutMs: NO_TIMEOUT_MS }));
     return EXIT.ok;
   };
 

@@ -1,5 +1,6 @@
 import { fromEachShard } from '../each-shard.ts';
 import type { Operation } from '../operation.ts';
+import { withRestarts } from '../progress.ts';
 import { act, actOnRollback } from './act.ts';
 import {
   nextRollback,
@@ -36,7 +37,7 @@ export const upgrade: Operation<UpgradeRequest, Observed, UpgradeAction, Checkpo
     const followUp = own.releases.followUp(desired.to);
     return { status, upgrade: await own.releases.pending(), backedUp, followUp };
   },
-  next,
+  next: (desired, observed) => withRestarts(next(desired, observed), observed.status),
   act,
   /**
    * Resumes a MySQL upgrade that holdfast 0.3.0 left unfinished, but only if a rollback is no
@@ -69,7 +70,7 @@ export const rollback: Operation<
     const own = installation.shard(desired.shard);
     return { status: await own.observe(), upgrade: await own.releases.pending(), required };
   },
-  next: nextRollback,
+  next: (desired, observed) => withRestarts(nextRollback(desired, observed), observed.status),
   act: actOnRollback,
   ...TIMING,
 };

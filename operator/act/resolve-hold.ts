@@ -1,3 +1,4 @@
+import { NO_TIMEOUT_MS } from '../../common/async/wait.ts';
 import { RequestError } from '../../common/errors/api-error.ts';
 import {
   formatGtidSet,
@@ -15,9 +16,6 @@ import { unloggedSessions } from '../mysql/inspection.ts';
 import { controlOf, type Context } from './context.ts';
 import { demote } from './demote.ts';
 import { holdIfNeeded } from './hold.ts';
-
-/** Timeout for converting one table to InnoDB, ms. */
-const CONVERT_MS = 3_600_000;
 
 const othersOf = ({ platform }: Context, member: string): readonly string[] =>
   platform.members.map(({ name }) => name).filter((name) => name !== member);
@@ -65,7 +63,7 @@ export async function keepData(context: Context, primary: string): Promise<void>
     // lacks.
     const convert = `ALTER TABLE ${name} ENGINE = InnoDB, ROW_FORMAT = DYNAMIC`;
     await control
-      .inOwnSession((session) => session.query(convert, CONVERT_MS))
+      .inOwnSession((session) => session.query(convert, NO_TIMEOUT_MS))
       .catch((cause: unknown) => {
         throw new RequestError(
           'CONVERSION_FAILED',

@@ -1,7 +1,9 @@
+import { NO_TIMEOUT_MS } from '../../common/async/wait.ts';
 import { PORTS, SECRET } from '../../common/deployment/kubernetes.ts';
-import { operatorToken } from '../../common/deployment/operator-api.ts';
+import { OPERATOR_API, operatorToken } from '../../common/deployment/operator-api.ts';
 import { Api, defaultKubeConfig, pathsOf } from '../../common/kubernetes-client/api.ts';
 import { USERS } from '../../common/names.ts';
+import { ask } from '../../common/system/http.ts';
 import { EXIT } from '../../common/terminal/command.ts';
 import { formatResponse, requestFor, USAGE } from './order-aliases.ts';
 import { readSecret } from './secret.ts';
@@ -12,7 +14,7 @@ import { readSecret } from './secret.ts';
  * /switchover '{"to": "mysql-1"}'`.
  */
 
-/** The request timeout, which is longer than any of the operator's own timeouts, ms. */
+/** The request timeout, ms. `data keep` has none, because it converts tables. */
 const TIMEOUT_MS = 120_000;
 
 /**
@@ -36,16 +38,20 @@ async function send(
   body?: string,
   format = (json: string) => json,
 ): Promise<boolean> {
-  const url = `http://127.0.0.1:${process.env['OPERATOR_PORT'] ?? PORTS.operator}`;
+  const port = Number(process.env['OPERATOR_PORT'] ?? PORTS.operator);
+  const url = `http://127.0.0.1:${port}`;
   try {
-    const response = await fetch(url + path, {
+    const request = {
       method: path === '/status' ? 'GET' : 'POST',
+      path,
       headers: { authorization: `Bearer ${operatorToken(await password())}` },
-      signal: AbortSignal.timeout(TIMEOUT_MS),
       ...(body === undefined ? {} : { body }),
-    });
-    process.stdout.write(`${format(await response.text())}\n`);
-    return response.ok;
+    } as const;
+    // Not fetch, which gives up after five minutes.
+    const timeoutMs = path === OPERATOR_API.keepData ? NO_TIMEOUT_MS : TIMEOUT_MS;
+    const response = await ask(port, request, AbortSignal.timeout(timeoutMs));
+    process.stdout.write(`${format(response.body)}\n`);
+    return response.status < 300;
   } catch (error) {
     const { message, cause = { message } } = error as Error & { readonly cause?: Error };
     process.stderr.write(

@@ -1,3 +1,4 @@
+import { NO_TIMEOUT_MS } from '../../common/async/wait.ts';
 import type { Endpoint, MemberAddress } from '../../common/mysql/members.ts';
 import { USERS } from '../../common/names.ts';
 import type { Clock } from '../ports.ts';
@@ -5,8 +6,6 @@ import { dropNamesWithBackticks, rollBackPrepared } from './before-clone.ts';
 import type { MemberControl } from './control.ts';
 import { cloneTls, errnoOf } from './session.ts';
 
-/** Node's maximum timeout, 24 days. A clone is limited by {@link STALLED_MS} instead. */
-const CLONE_MS = 2 ** 31 - 1;
 /**
  * How long a clone may copy no data before it is killed, ms. Time spent dropping and syncing files
  * counts toward this limit.
@@ -15,7 +14,8 @@ const STALLED_MS = 30 * 60_000;
 /** Interval between polls of a clone's progress, ms. */
 const PROGRESS_MS = 500;
 const QUICK_MS = 2000;
-const TRIAL_MS = 15_000;
+/** The donor of a trial clone reads the definition of every table. */
+const TRIAL_MS = 120_000;
 const ER_CANT_CREATE_DB = 1006;
 const ER_LOCK_WAIT_TIMEOUT = 1205;
 const ER_IO_ERR_LOG_INDEX_READ = 1374;
@@ -91,7 +91,7 @@ async function runClone(
   const over = new AbortController();
   try {
     control.guardedLock();
-    const copied = session.query(sql, CLONE_MS, [donor.host, control.replicationPassword]);
+    const copied = session.query(sql, NO_TIMEOUT_MS, [donor.host, control.replicationPassword]);
     const end = (): void => over.abort();
     void copied.then(end, end);
     await watchClone(control, reporting, over.signal);

@@ -1,3 +1,4 @@
+import { NO_TIMEOUT_MS } from '../../common/async/wait.ts';
 import { PASSWORDS_PATH, PORTS, SECRET, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { CLIENT_OPTIONS, type Cluster } from '../../import/cluster.ts';
@@ -7,11 +8,6 @@ import { memberTls } from './member-tls.ts';
 
 const CLIENT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root}) \
   exec mysql -uroot -S /run/mysqld/mysqld.sock "$@"`;
-/**
- * The timeout for SQL that an import runs as root. It is long, because dropping a large staging
- * database is slow.
- */
-const ROOT_TIMEOUT_MS = 3_600_000;
 
 /** Gives an import access to the installation's primary, through exec and port forwarding. */
 export function kubernetesCluster(kube: Kube): Cluster {
@@ -32,7 +28,8 @@ export function kubernetesCluster(kube: Kube): Cluster {
             args: CLIENT_OPTIONS,
             input,
             signal,
-            timeoutMs: ROOT_TIMEOUT_MS,
+            // Dropping a large staging database is slow. The signal aborts after a failover.
+            timeoutMs: NO_TIMEOUT_MS,
           }),
       };
     },

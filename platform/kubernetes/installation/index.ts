@@ -1,3 +1,4 @@
+import { NO_TIMEOUT_MS } from '../../../common/async/wait.ts';
 import {
   PASSWORDS_PATH,
   podNames,
@@ -18,9 +19,6 @@ import { KubernetesReleases } from './releases.ts';
 import { kubernetesTiers } from './scale.ts';
 import { KubernetesShards } from './shards.ts';
 import { loginStore, secretStore } from './stores.ts';
-
-/** The timeout of a full backup: one day, because a large database takes hours. */
-const BACKUP_MS = 86_400_000;
 
 // These client commands take their input, including any password, on standard input, because exec
 // arguments appear in Kubernetes audit logs.
@@ -100,7 +98,7 @@ async function redis(
 
 async function backUp(kube: Kube): Promise<string> {
   const output = await kube.exec(BACKUP_CONTAINER, backupArgv('copy', {}), {
-    timeoutMs: BACKUP_MS,
+    timeoutMs: NO_TIMEOUT_MS,
   });
   return output.split('full backup: ').at(-1)?.trim() ?? '';
 }

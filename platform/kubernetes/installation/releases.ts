@@ -24,8 +24,8 @@ import { rollOut } from './rollout.ts';
 const UPGRADE = 'holdfast/mysql-upgrade';
 export const HELD = 'holdfast/mysql-image-held';
 const VOLUME = '/var/lib/mysql';
-/** How long to wait for a MySQL pod to terminate. It exceeds the pod's termination grace period. */
-const STOP = { timeoutMs: 180_000, everyMs: 500 };
+/** How long to wait for a MySQL pod to terminate, beyond its termination grace period. */
+const STOP_MARGIN_MS = 120_000;
 
 export type Members = Stored<V1StatefulSet>;
 
@@ -112,7 +112,10 @@ export async function updateMembers(
  * when an upgrade is rolled back, and can get stuck on a pod that is not ready.
  */
 export async function replacePod(kube: Kube, member: string, image: string): Promise<void> {
-  await until({ what: `Stopping ${member}`, ...STOP }, async () => {
+  const { spec } = await kube.get('statefulSets', WORKLOADS.mysql);
+  const graceSeconds = spec.template.spec?.terminationGracePeriodSeconds ?? 0;
+  const timeoutMs = graceSeconds * 1000 + STOP_MARGIN_MS;
+  await until({ what: `Stopping ${member}`, timeoutMs, everyMs: 500 }, async () => {
     const { metadata, status } = await kube.get('statefulSets', WORKLOADS.mysql);
     if (status.observedGeneration !== metadata.generation) return null;
     const pod = (await listPods(kube, 'mysql')).find((one) => one.metadata.name === member);

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../../common/errors/problem.ts';
 import { whyNotHealthy, whyNotRunning, whyNotWarm } from '../../../maintenance/health.ts';
+import { watchProgress } from '../../../maintenance/progress.ts';
 import { nextRestart } from '../../../maintenance/rolling-restart.ts';
 import type { ProcessKind } from '../../status/process.ts';
 import type { StackStatus } from '../../status/view.ts';
@@ -35,7 +36,7 @@ const ORDER: readonly ProcessKind[] = [
   'relay',
 ];
 
-/** The timeout for a process to start, and for a member to catch up. */
+/** How long the stack may be unhealthy after an update while no member makes progress. */
 const HEALTHY_MS = 300_000;
 const POLL_MS = 200;
 /**
@@ -155,16 +156,19 @@ async function untilHealthy(
   const own = (): { readonly state: string; readonly restarts: number } | undefined =>
     supervisor.processes.find((one) => one.name === name);
   const restarts = own()?.restarts;
-  const endsAt = performance.now() + HEALTHY_MS;
+  const hasAdvanced = watchProgress();
+  let endsAt = performance.now() + HEALTHY_MS;
   let healthySince = Infinity;
   while (performance.now() - healthySince < SETTLE_MS) {
     await sleep(POLL_MS, undefined, { signal });
     if (own()?.restarts !== restarts) throw new Problem(`${name} exited with the new settings.`);
     if (performance.now() > endsAt)
       throw new Problem(
-        `The stack was not healthy ${HEALTHY_MS / 1000} s after ${name} was updated.`,
+        `The stack was not healthy after ${name} was updated, and made no progress for ${HEALTHY_MS / 1000} s.`,
       );
-    const isBack = kind === 'backup' ? own()?.state === 'running' : isHealthy(await status(), kind);
+    const now = kind === 'backup' ? undefined : await status();
+    if (now !== undefined && hasAdvanced(now)) endsAt = performance.now() + HEALTHY_MS;
+    const isBack = now === undefined ? own()?.state === 'running' : isHealthy(now, kind);
     healthySince = isBack ? Math.min(healthySince, performance.now()) : Infinity;
   }
 }
