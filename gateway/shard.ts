@@ -93,12 +93,7 @@ export class Shard {
         shard,
         targetMs: () => config().flowControlSeconds * 1000,
       }),
-      warmer: new Warmer({
-        ...options,
-        shard,
-        catalog: () => this.context.programs.catalog,
-        percent: () => config().warmingPercent,
-      }),
+      warmer: new Warmer({ ...options, shard, percent: () => config().warmingPercent }),
       detached,
       failovers: new FailoverCounts(topology),
       lease,

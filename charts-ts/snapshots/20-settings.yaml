@@ -100,6 +100,8 @@ data:
     # A replica without its sync proxy syncs after each event, which by default has only 8 KiB of rows.
     binlog_row_event_max_size = 128K
     replica_net_timeout = 10
+    # A restarted member reloads its whole buffer pool, because it may be the next primary.
+    innodb_buffer_pool_dump_pct = 100
     # MiB/s. A re-seed must leave its donor enough of the disk to commit or acknowledge.
     loose_clone_max_data_bandwidth = 100
     # The applier retries after each lock wait timeout. After the default of 10 retries it would stop,

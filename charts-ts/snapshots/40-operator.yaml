@@ -123,6 +123,8 @@ spec:
               value: sync-proxy.mysql.holdfast.svc.cluster.local:3310,sync-proxy.mysql.holdfast.svc.cluster.local:3310,sync-proxy.mysql.holdfast.svc.cluster.local:3310
             - name: BACKUPS
               value: off
+            - name: WARM_UP_SECONDS
+              value: "600"
             - name: MYSQL_OPERATOR_PASSWORD
               valueFrom:
                 secretKeyRef:

@@ -160,6 +160,8 @@ spec:
                   key: allow-plaintext
                   name: holdfast-state
                   optional: true
+            - name: WARM_UP_SECONDS
+              value: "600"
             - name: READINESS_FILE
               value: /run/readiness/state
             - name: MYSQLD_EXIT_PIPE

@@ -3,6 +3,7 @@ data:
   GATEWAY_FLOW_CONTROL_SECONDS: "2"
   GATEWAY_GTID_TAGS: yes
   GATEWAY_STALE_READ_SECONDS: "300"
+  GATEWAY_WARMING_PERCENT: "20"
   LOG_LEVEL: info
   MYSQL_MEMBERS_1: mysql-0=mysql-0.mysql.holdfast-shard-1.svc.cluster.local:3306/33062,mysql-1=mysql-1.mysql.holdfast-shard-1.svc.cluster.local:3306/33062,mysql-2=mysql-2.mysql.holdfast-shard-1.svc.cluster.local:3306/33062
   MYSQL_MEMBERS_2: mysql-0=mysql-0.mysql.holdfast-shard-2.svc.cluster.local:3306/33062,mysql-1=mysql-1.mysql.holdfast-shard-2.svc.cluster.local:3306/33062,mysql-2=mysql-2.mysql.holdfast-shard-2.svc.cluster.local:3306/33062

@@ -1,11 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Log } from '../../mysql-client/log.ts';
 import type { Topology } from '../../mysql-client/topology/topology.ts';
-import type { Catalog } from '../decide/programs.ts';
 import type { GatewayMetrics } from '../metrics.ts';
-import type { Command } from '../session/commands/command.ts';
 import { WarmingReplica } from './replica.ts';
-import { sampleOf, type Reader, type Sample } from './sample.ts';
+import type { Sample } from './sample.ts';
 
 const ROUND_MS = 1000;
 const MAX_SAMPLES_PER_ROUND = 500;
@@ -21,7 +19,6 @@ interface Options {
   readonly topology: Topology;
   readonly metrics: GatewayMetrics;
   readonly log: Log;
-  readonly catalog: () => Catalog;
   /** The percentage of reads to repeat. 0 turns warming off. */
   readonly percent: () => number;
 }
@@ -49,12 +46,16 @@ export class Warmer {
     options.metrics.warmingReads.inc({ shard: options.shard }, 0);
   }
 
-  /** Offers a read that has succeeded on the primary. */
-  offer(reader: Reader, command: Command, elapsedMs: number): void {
-    const { percent, catalog } = this.#options;
-    if (Math.random() * 100 >= percent() * this.#fraction || elapsedMs > MAX_READ_MS) return;
-    if (this.#samples.length >= MAX_SAMPLES_PER_ROUND * this.#fraction) return;
-    const sample = sampleOf(reader, command, catalog());
+  /** Decides at random whether a read that has succeeded on the primary belongs to the sample. */
+  selects(elapsedMs: number): boolean {
+    return (
+      Math.random() * 100 < this.#options.percent() * this.#fraction &&
+      elapsedMs <= MAX_READ_MS &&
+      this.#samples.length < MAX_SAMPLES_PER_ROUND * this.#fraction
+    );
+  }
+
+  add(sample: Sample | undefined): void {
     if (sample === undefined) return;
     this.#samples.push(sample);
     if (!this.#isRunning) void this.#runWhileUsed();

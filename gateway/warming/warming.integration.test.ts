@@ -47,11 +47,12 @@ const cachedPages = async (member: TestMember, table: string) =>
 
 /** Calls `read` continually, until the result is disposed. */
 function keepReading(read: (id: number) => Promise<unknown>) {
-  let isStopped = false;
+  const stop = new AbortController();
   const done = (async () => {
-    while (!isStopped) await read(1 + Math.floor(400 * Math.random())).then(() => sleep(2));
+    while (!stop.signal.aborted)
+      await read(1 + Math.floor(400 * Math.random())).then(() => sleep(2));
   })();
-  return { [Symbol.asyncDispose]: () => ((isStopped = true), done) };
+  return { [Symbol.asyncDispose]: () => (stop.abort(), done) };
 }
 
 const repeatedReads = async () =>

@@ -14,7 +14,7 @@ import {
 } from '../../protocol/response.ts';
 import { isOfTransaction } from '../../protocol/trackers.ts';
 import type { Wire } from '../../protocol/wire.ts';
-import type { Reader } from '../../warming/sample.ts';
+import { sampleOf, type Reader } from '../../warming/sample-of.ts';
 import type { Connector } from '../connection/connector.ts';
 import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
@@ -220,8 +220,9 @@ export class Runner {
     command.cursor?.observe(command, response, link, recorder.log);
     if (isLent) recorder.previous.overwritten(kept);
     if (evaluation !== undefined) this.#adopt(evaluation, response);
-    if (kind === 'read' && link.entry.isWriter && this.inFlight !== 'streaming' && !response.error)
-      this.#context.warmer.offer(this.#reader, command, elapsedMs);
+    const isRead = kind === 'read' && this.inFlight !== 'streaming' && !response.error;
+    if (isRead && link.entry.isWriter && this.#context.warmer.selects(elapsedMs))
+      this.#context.warmer.add(sampleOf(this.#reader, command));
     this.settle();
 
     if (statement?.changesCatalog === true) await this.#context.programs.refresh();

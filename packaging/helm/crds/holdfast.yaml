@@ -186,6 +186,9 @@ spec:
                     shutdownSeconds:
                       description: "How long mysqld may take to shut down before it is killed, seconds. It is killed earlier after 20 seconds without disk activity. Default: 600."
                       type: integer
+                    warmUpSeconds:
+                      description: "How long a rolling restart waits for a restarted replica to reload its buffer pool, seconds. 0: it does not wait. Default: 600."
+                      type: integer
                     slowQueryMs:
                       description: "Logs statements that take longer than this, milliseconds; 0 disables the log. Default: 0."
                       type: integer
@@ -246,6 +249,9 @@ spec:
                       type: integer
                     flowControlSeconds:
                       description: "The gateway slows the sessions that write most, so that a replica can take over within this time, seconds. 0 turns flow control off. Default: 2."
+                      type: integer
+                    warmingPercent:
+                      description: "The percentage of the write port's reads that the gateway repeats on the replicas, to keep their buffer pools warm. 0 turns warming off. Default: 20."
                       type: integer
                     tls:
                       type: object

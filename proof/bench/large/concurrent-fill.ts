@@ -30,9 +30,9 @@ export async function fillConcurrently(
   );
   const source = await open(primary.root());
   const followers = await Promise.all(replicas.map(({ root }) => open(root())));
-  let next = 1;
-  while (next <= rows) {
+  for (let start = 1; start <= rows; start += STEP_ROWS) {
     signal.throwIfAborted();
+    let next = start;
     const end = Math.min(rows, next + STEP_ROWS - 1);
     const writing = writers.map(async (writer) => {
       while (next <= end) {
