@@ -33,7 +33,9 @@ const SINGLE_RUN_BENCHMARKS = new Set([
   'gateway-memory',
 ]);
 const UNTIMED_BENCHMARKS = new Set([
-  ...SINGLE_RUN_BENCHMARKS,
+  'backup',
+  'large-database',
+  'gateway-memory',
   'migration',
   'failover',
   'failover-memory',

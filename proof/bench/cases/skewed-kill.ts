@@ -26,7 +26,7 @@ async function fill(context: BenchContext, cluster: Cluster, rows: number): Prom
 }
 
 async function throughKill(
-  { testBed, seconds, signal }: BenchContext,
+  { testBed, seconds, signal, say }: BenchContext,
   [what, { healthy, password }]: readonly [string, Cluster],
   rows: number,
 ): Promise<readonly Row[]> {
@@ -39,6 +39,7 @@ async function throughKill(
     runPerSecond(testBed, login, { script, clients: CLIENTS }, seconds + AFTER_SECONDS),
     sleep(seconds * 1000, undefined, { signal }).then(() => process.kill(primary.pid, 'SIGKILL')),
   ]);
+  say(`${what}: transactions in each second: ${rates.map((rate) => Math.round(rate)).join(' ')}`);
   const earlier = median(rates.slice(Math.max(0, seconds - 1 - EARLIER_SECONDS), seconds - 1));
   // sysbench's clock starts a little later, so the kill is at the end of the previous second.
   const recovery = 1 + rates.slice(seconds).findIndex((rate) => rate >= 0.9 * earlier);

@@ -89,7 +89,8 @@ export async function runPerSecond(
   seconds: number,
 ): Promise<readonly number[]> {
   const options = [`--threads=${clients}`, `--time=${seconds}`, '--mysql-ignore-errors=all'];
-  const args = [...script, ...options, '--report-interval=1', 'run'];
+  // sysbench crashes if it reconnects while it has prepared statements.
+  const args = [...script, ...options, '--db-ps-mode=disable', '--report-interval=1', 'run'];
   const report = await sysbench(testBed, login, args);
   return [...report.matchAll(/ tps: ([\d.]+)/g)].map(([, rate]) => Number(rate));
 }
