@@ -26,16 +26,9 @@ const SIZED_BENCHMARKS = new Set([
   'recovery',
   'replay',
 ]);
-const SINGLE_RUN_BENCHMARKS = new Set([
-  'backup',
-  'large-database',
-  'skewed-kill',
-  'gateway-memory',
-]);
+const SINGLE_RUN_BENCHMARKS = new Set(['backup', 'large-database', 'gateway-memory']);
 const UNTIMED_BENCHMARKS = new Set([
-  'backup',
-  'large-database',
-  'gateway-memory',
+  ...SINGLE_RUN_BENCHMARKS,
   'migration',
   'failover',
   'failover-memory',

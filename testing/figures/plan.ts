@@ -37,7 +37,7 @@ export const STEPS: readonly Step[] = [
   bench('--pairs 1 --gigabytes 1', 'large-database'),
   bench('--pairs 1 --seconds 600 --gigabytes 0.5', 'replay'),
   bench('--pairs 3 --seconds 120 --gigabytes 2', 'working-set'),
-  bench('--seconds 120 --gigabytes 0.5', 'skewed-kill'),
+  bench('--pairs 1 --seconds 120 --gigabytes 0.5', 'skewed-kill'),
   bench('--pairs 5 --gigabytes 5', 'migration'),
   bench('--pairs 3', 'migration-pause'),
 ];

@@ -35,7 +35,7 @@ async function throughKill(
   for (const { port } of [primary, ...replicas]) await logIn({ port, password });
   const script = ['oltp_read_write', `--table-size=${rows}`, '--rand-type=pareto'];
   const login = { port: endpoint.port, password };
-  const [rates] = await Promise.all([
+  const [{ rates, failures }] = await Promise.all([
     runPerSecond(testBed, login, { script, clients: CLIENTS }, seconds + AFTER_SECONDS),
     sleep(seconds * 1000, undefined, { signal }).then(() => process.kill(primary.pid, 'SIGKILL')),
   ]);
@@ -44,6 +44,7 @@ async function throughKill(
   // sysbench's clock starts a little later, so the kill is at the end of the previous second.
   const recovery = 1 + rates.slice(seconds).findIndex((rate) => rate >= 0.9 * earlier);
   return [
+    rowOf(`${what}: restarts of sysbench after an error`, 'count', [failures]),
     rowOf(`${what}: before the kill`, 'transactions/s', [earlier]),
     rowOf(`${what}: until a second has 90% of that rate`, 's', [recovery || AFTER_SECONDS]),
     rowOf(`${what}: median of the ten seconds after the kill`, 'transactions/s', [
