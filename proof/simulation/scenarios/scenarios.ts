@@ -587,24 +587,24 @@ const CHAIN: readonly Fault[] = [
     forMs: 160,
   }),
   fault({ at: 3000, on: after('INSERT INTO'), kind: 'power', target: 'there', forMs: 1190 }),
-  {
-    ...fault({
-      at: 10_000,
-      on: before('START REPLICA'),
-      kind: 'isolate',
-      target: 'primary',
-      forMs: 3018,
-    }),
-    on: { statement: 'START REPLICA', nth: 2, when: 'before' },
-  },
+  fault({
+    at: 10_000,
+    on: before('START REPLICA'),
+    kind: 'isolate',
+    target: 'primary',
+    forMs: 3018,
+  }),
 ];
+/** Kills R1 as soon as it accepts writes after `CHAIN`. */
+const killOnceOpen = (forMs: number): Fault =>
+  fault({ at: 12_000, on: after('offline_mode = OFF'), kind: 'kill', target: 1, forMs });
 /**
  * The seed and load with which the faults in `CHAIN` spread errant transactions from one member to
  * another. Few seeds have that effect. With this one, the scenarios catch the mutants
  * `unmarked-errant-wins` and `copy-of-an-errant-wins`.
  */
 const CHAIN_TIMES: Partial<Schedule> = {
-  seed: 83,
+  seed: 11,
   rewind: 'unsupported',
   operators: 2,
   lease: true,
@@ -623,14 +623,14 @@ const FOLLOWERS: readonly Scenario[] = [
     'errant-through-a-chain',
     "R1's epoch row never replicates. P is elected, R2 gets its hung commits, and P is " +
       "partitioned. R1 wins, P follows it, and R2 gets R1's writes through P. R2 has every " +
-      'transaction, but must not be elected.',
-    CHAIN,
+      'transaction, but must not be elected when R1 restarts.',
+    [...CHAIN, killOnceOpen(100)],
     CHAIN_TIMES,
   ),
   scenario(
     'chain-without-its-primary',
-    "R1 dies after errant-through-a-chain, so only P's errant mark shows that R2 is errant.",
-    [...CHAIN, fault({ at: 15_750, kind: 'kill', target: 'primary', forMs: 9000 })],
+    "R1 stays down in errant-through-a-chain, so only P's errant mark shows that R2 is errant.",
+    [...CHAIN, killOnceOpen(9000)],
     CHAIN_TIMES,
   ),
   scenario(
@@ -639,16 +639,13 @@ const FOLLOWERS: readonly Scenario[] = [
       'fenced and elected without R1, so it must be closed before R2 follows it.',
     [
       ...hiddenRow(2519, 2771),
-      {
-        ...fault({
-          at: 11_000,
-          on: before('START REPLICA'),
-          kind: 'isolate',
-          target: 'primary',
-          forMs: 2498,
-        }),
-        on: { statement: 'START REPLICA', nth: 2, when: 'before' },
-      },
+      fault({
+        at: 11_000,
+        on: before('START REPLICA'),
+        kind: 'isolate',
+        target: 'primary',
+        forMs: 2498,
+      }),
     ],
     { load: { writers: 3, pauseMs: 200 } },
   ),
