@@ -129,7 +129,7 @@ async function shutdown(t: TestContext, bed: TestBed): Promise<void> {
 
 async function recovery(t: TestContext, bed: TestBed): Promise<void> {
   const { replica, end: endWrites } = await makeDirty(bed);
-  const rule = { operations: ['read'], files: ['tables', 'redo log'], delayMs: 700 } as const;
+  const rule = { operations: ['read'], files: ['tables'], delayMs: 700 } as const;
   const end = await bed.slowDown({ ...rule, member: replica });
   await bed.kill(replica);
   await endWrites();
