@@ -47,7 +47,7 @@ async function send(
       headers: { authorization: `Bearer ${operatorToken(await password())}` },
       ...(body === undefined ? {} : { body }),
     } as const;
-    // Not fetch, which gives up after five minutes.
+    // Not fetch, which times out after five minutes.
     const timeoutMs = path === OPERATOR_API.keepData ? NO_TIMEOUT_MS : TIMEOUT_MS;
     const response = await ask(port, request, AbortSignal.timeout(timeoutMs));
     process.stdout.write(`${format(response.body)}\n`);
