@@ -586,7 +586,7 @@ metadata:
 apiVersion: v1
 data:
   settings: "{}"
-  version: 0.5.0
+  version: 0.6.0
 kind: ConfigMap
 metadata:
   labels:
