@@ -30,9 +30,22 @@ test('a start makes progress while its file I/O grows, unless the member keeps f
   assert.deepEqual(seen.map(watchProgress()), [true, true, false, false]);
 });
 
-test('a repair makes progress while it reports something new', () => {
+test('a clone makes progress when it has copied more than before', () => {
   const seen = ['1 of 9 MB', '2 of 9 MB', '1 of 9 MB'].map((work) => replica({ work }));
   assert.deepEqual(seen.map(watchProgress()), [true, true, false]);
+});
+
+test('a repair that keeps failing makes no progress, although its text changes', () => {
+  const seen = [
+    'catching up: 1,200 transactions left',
+    'catching up (Error connecting to source. This was attempt 2/9): 1,200 transactions left',
+    'catching up: 1,275 transactions left',
+    'catching up: 1 transaction left',
+    'cloning from mysql-1: 80 of 339 MB, 5.2 MB/s',
+    'cloning from mysql-1: 80 of 339 MB, 5.1 MB/s',
+    'cloning from mysql-0: 41 of 340 MB, 6.0 MB/s',
+  ].map((work) => replica({ work }));
+  assert.deepEqual(seen.map(watchProgress()), [true, false, false, true, true, false, false]);
 });
 
 test('a replica makes progress when its backlog reaches a new low', () => {

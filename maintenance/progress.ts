@@ -20,19 +20,35 @@ export const withRestarts = <A extends Action>(
   decision.kind === 'wait' ? wait([decision.reason, ...restartsIn(status)].join('; ')) : decision;
 
 /**
+ * Reads the step of a repair, and a number that falls as the step advances. The rest of the text also
+ * changes while a repair keeps failing: it has the receiver's attempts, and the primary's new writes.
+ */
+function remainderOf(work: string): readonly [step: string, left: number] | undefined {
+  const [, step, left = ''] = /^(\w+).*: ([\d,]+) transactions? left$/s.exec(work) ?? [];
+  if (step !== undefined) return [step, Number(left.replaceAll(',', ''))];
+  const [, copied] = /(\d+) of \d+ MB/.exec(work) ?? [];
+  return copied === undefined ? undefined : ['cloning', -Number(copied)];
+}
+
+/**
  * Returns a function that tells whether any member has come further than in all earlier
  * observations, with a restart, a repair or its replication backlog.
  */
 export function watchProgress(): (status: Observation) => boolean {
   const seen = new Set<string>();
   const fewestMissing = new Map<string, number>();
+  const leastLeft = new Map<string, number>();
   return (status) => {
     const members = status.operator?.members ?? [];
     const known = seen.size;
     for (const text of restartsIn(status)) seen.add(text);
     let isCatchingUp = false;
     for (const { name, work, missingCount } of members) {
-      if (typeof work === 'string') seen.add(`${name} ${work}`);
+      const [step, left = Infinity] = remainderOf(work ?? '') ?? [];
+      if (left < (leastLeft.get(`${name} ${step}`) ?? Infinity)) {
+        isCatchingUp = true;
+        leastLeft.set(`${name} ${step}`, left);
+      }
       // A member that is down or being repaired falls behind again.
       if (typeof work === 'string' || typeof missingCount !== 'number') fewestMissing.delete(name);
       else if (missingCount < (fewestMissing.get(name) ?? Infinity)) {
