@@ -67,13 +67,16 @@ export async function writeMark(
 
 /**
  * Parses a mark that {@link writeMark} stored on this member, or on the donor it was cloned from.
+ * @param isGivenUp whether the member is marked for a re-seed, which a completed CLONE undoes
  */
-export function readMark(text: string, serverUuid: string): UnloggedMark {
+export function readMark(text: string, serverUuid: string, isGivenUp = false): UnloggedMark {
   if (text === '') return NO_MARK;
   const [stored, origin = '', seen = '', generation = '', cause = ''] = text.split(SEPARATOR);
   const state = STATES.find((one) => one === stored) ?? 'held';
   const mark = { state, origin, seen, generation, cause };
-  if (isSameLineage(origin, serverUuid)) return { ...mark, origin: serverUuid };
+  // A member that restarts after a failed CLONE has a new server UUID, but still its own mark.
+  const isOwn = isSameLineage(origin, serverUuid) || (state === 'discard' && isGivenUp);
+  if (isOwn) return { ...mark, origin: serverUuid };
   // The mark was copied from another member by CLONE. Drop its timestamp, which is from that
   // member's clock.
   const copy = { ...mark, seen: '' };

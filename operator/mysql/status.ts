@@ -237,7 +237,7 @@ function readStatus(raw: RawStatus, members: number, routes: readonly ProxyRoute
     promise: readPromise(raw),
     isGivenUp,
     isMarkedErrant: isMarkedErrant(raw),
-    mark: readMark(raw.promise?.mark ?? '', raw.serverUuid),
+    mark: readMark(raw.promise?.mark ?? '', raw.serverUuid, isGivenUp),
     gap: gapIn(raw, executed),
     unsafe: unsafeSettings(raw.durable, members, isSyncOptional),
     ...readActivity(raw),
