@@ -24,7 +24,7 @@ import {
   powerCutOf,
   powerCutRotating,
 } from './faults/power.ts';
-import { end, freeze, killAll, switchover } from './faults/processes.ts';
+import { end, freeze, killAll, switchover, switchoverWith } from './faults/processes.ts';
 import { syncProxiesFail } from './faults/sync-proxies.ts';
 import {
   named,
@@ -351,8 +351,8 @@ const MACHINES: readonly Written[] = [
 const OTHERS: readonly Written[] = [
   {
     name: 'long-transaction',
-    says: 'a switchover while a transaction with 20,000 rows is open',
-    fault: longTransaction(switchover),
+    says: 'a forced switchover while a transaction with 20,000 rows is open',
+    fault: longTransaction(switchoverWith('--force')),
     bounds: { longestWriteGapMs: 2000 },
   },
   {

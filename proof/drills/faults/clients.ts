@@ -12,7 +12,8 @@ const LONG_ADDRESS = 'holdfast drill long transaction';
 const ENDED_MS = 10_000;
 
 /**
- * Runs a switchover while a large transaction is open. The transaction must be fully rolled back.
+ * Runs a switchover while a large transaction is open. The switchover must be forced, or it would
+ * be refused. The transaction must be fully rolled back.
  */
 export const longTransaction =
   <S extends DrillContext>(switchover: Fault<S>): Fault<S> =>

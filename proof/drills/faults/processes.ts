@@ -127,15 +127,19 @@ export async function frozen(victim: Victim, signal: AbortSignal): Promise<void>
 }
 
 /** Runs `holdfast switchover`, as an administrator would. */
-export const switchover: Fault = inSteps(async (stage, steps) => {
-  const old = await primary(stage);
-  const main = programPath('cli/main.ts');
-  steps.did(`Running npx holdfast switchover; the current primary is ${old.name}.`);
-  const argv = [process.execPath, main, 'switchover', '--data', stage.stack.dataDir];
-  const [moved, { stdout }] = await Promise.all([
-    primaryMoved(stage, old),
-    run(argv, { signal: stage.signal }),
-  ]);
-  steps.saw(moved);
-  steps.saw(`Command output: ${stdout.trim()}`);
-});
+export const switchoverWith = (...flags: readonly string[]): Fault =>
+  inSteps(async (stage, steps) => {
+    const old = await primary(stage);
+    const args = ['switchover', ...flags];
+    steps.did(`Running npx holdfast ${args.join(' ')}; the current primary is ${old.name}.`);
+    const main = programPath('cli/main.ts');
+    const argv = [process.execPath, main, ...args, '--data', stage.stack.dataDir];
+    const [moved, { stdout }] = await Promise.all([
+      primaryMoved(stage, old),
+      run(argv, { signal: stage.signal }),
+    ]);
+    steps.saw(moved);
+    steps.saw(`Command output: ${stdout.trim()}`);
+  });
+
+export const switchover: Fault = switchoverWith();

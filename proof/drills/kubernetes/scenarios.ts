@@ -27,7 +27,7 @@ import {
   replicasWiped,
   rolloutEachWorkload,
   scaleWeb,
-  switchover,
+  forcedSwitchover,
 } from './whole.ts';
 import { primaryInZoneOfLeader, zoneFails } from './zones.ts';
 
@@ -166,8 +166,8 @@ const WHOLE: readonly Written<ClusterStage>[] = [
   ...cpuShortageDrills(THROTTLED_NODES),
   {
     name: 'long-transaction',
-    says: 'a switchover while a transaction with 20,000 rows is open',
-    fault: longTransaction(switchover),
+    says: 'a forced switchover while a transaction with 20,000 rows is open',
+    fault: longTransaction(forcedSwitchover),
     bounds: { longestWriteGapMs: 2000 },
   },
   {

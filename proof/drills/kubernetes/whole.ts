@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../../common/async/wait.ts';
 import { APP, LABELS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
-import { OPERATOR_API } from '../../../common/deployment/operator-api.ts';
+import { switchoverCommand } from '../../../maintenance/switchover.ts';
 import { has, isOver, podsOf, startsOf } from '../../../platform/kubernetes/objects.ts';
 import { delayedKillScript, killScript } from '../../../platform/kubernetes/processes.ts';
 import { kubernetesStack } from '../../../platform/kubernetes/running-stack.ts';
@@ -189,22 +189,23 @@ export const replicasWiped: ClusterFault = inSteps(async (stage, steps) => {
   }
 });
 
-const SWITCHOVER_MS = 45_000;
-
 /**
  * Requests a switchover from the active operator.
  * @param to the new primary; by default the operator chooses the best candidate
  * @returns the operator's response
  */
-export async function orderSwitchover({ stack }: ClusterStage, to?: string): Promise<string> {
-  const body = to === undefined ? {} : { to };
-  const request = { path: OPERATOR_API.switchover, body, timeoutMs: SWITCHOVER_MS };
+export async function orderSwitchover(
+  { stack }: ClusterStage,
+  to?: string,
+  force = false,
+): Promise<string> {
+  const request = switchoverCommand(to, force);
   return (await kubernetesStack(stack.kubectl.namespace).sendToOperator(request)).text;
 }
 
-export const switchover: ClusterFault = inSteps(async (stage, steps) => {
+export const forcedSwitchover: ClusterFault = inSteps(async (stage, steps) => {
   const old = await primaryOf(stage.stack, stage.signal);
-  steps.did(`Requesting a switchover; the current primary is ${old}.`);
-  steps.saw(`Operator response: ${await orderSwitchover(stage)}`);
+  steps.did(`Requesting a forced switchover; the current primary is ${old}.`);
+  steps.saw(`Operator response: ${await orderSwitchover(stage, undefined, true)}`);
   steps.saw(await primaryMoved(stage, old));
 });
