@@ -148,7 +148,7 @@ slowTest(
     await rig.follow();
     await rig.killFollower();
     await rig.write('source', 'INSERT INTO lost_a.t VALUES (2, 0)');
-    assert.match(await rig.step('cutover'), /^failed: The replication lag/);
+    assert.match(await rig.step('cutover'), /^failed: The follower has not caught up/);
     rig.links.source.cut();
     assert.match(await rig.step('cancel'), /canceled.\nThe cluster keeps its copy/);
     assert.equal(await rig.ids('cluster'), '1');
