@@ -16,7 +16,11 @@ const TABLES = ['hot', 'next', 'cold'] as const;
 const ROWS_PER_GIGABYTE = 90_000;
 const SLOW_MS = 100;
 const AFTER_MS = 30_000;
-const CPU_MS = 15_000;
+/** A machine's speed drifts by more than warming costs, so many short pairs replace each long one. */
+const CPU_PAIRS = 10;
+const CPU_MS = 3000;
+/** A change of the percentage takes effect in the next round of warming. */
+const SETTLE_MS = 1200;
 
 async function createTables(context: BenchContext, cluster: Holdfast, rows: number): Promise<void> {
   const { port } = (await cluster.healthy()).primary;
@@ -64,8 +68,10 @@ async function cost(context: BenchContext, cluster: Holdfast, reads: SteadyReads
     { what: 'with warming', percent: DEFAULTS.gateway.warmingPercent },
     { what: 'without warming', percent: 0 },
   ];
-  const [on = [], off = []] = await inRounds(subjects, context, async ({ percent }) => {
+  const rounds = { ...context, pairs: CPU_PAIRS * context.pairs };
+  const [on = [], off = []] = await inRounds(subjects, rounds, async ({ percent }) => {
     await setPercent(percent);
+    await sleep(SETTLE_MS, undefined, { signal: context.signal });
     const [before, completed] = [cpuMs(), reads.completed];
     await sleep(CPU_MS, undefined, { signal: context.signal });
     return (1000 * (cpuMs() - before)) / (reads.completed - completed);
