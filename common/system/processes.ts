@@ -229,20 +229,20 @@ async function untilLate(
  * Shuts a process down gracefully, and sends SIGKILL to its group if that fails or times out. The
  * group also gets SIGKILL after the process exits, because orphaned nginx workers would keep
  * serving.
- * @returns whether the process had to be killed
+ * @returns `refused` if it was killed because the request failed, and `killed` after a timeout
  */
-export async function endGroup(ending: Ending): Promise<'ended' | 'killed'> {
+export async function endGroup(ending: Ending): Promise<'ended' | 'refused' | 'killed'> {
   const { pid, ask, ended } = ending;
   const timer = new AbortController();
   const late = untilLate(ending, timer.signal).catch(() => undefined);
   const refused = ask(pid).then(
     () => new Promise<never>(() => {}),
-    () => 'late',
+    () => 'refused',
   );
   const first = await Promise.race([ended.then(() => 'ended'), late, refused]);
   timer.abort();
   signalGroup(pid, 'SIGKILL');
   if (first === 'ended') return 'ended';
   await ended;
-  return 'killed';
+  return first === 'refused' ? 'refused' : 'killed';
 }

@@ -117,10 +117,9 @@ export class Supervised {
     const { pid } = this.#run;
     const how = await endGroup({ pid, ask, ended: this.#over, timeoutMs, longestMs, onSlow });
     if (how === 'ended') return;
-    this.#listener.onEvent(
-      'PROCESS_STOP_TIMEOUT',
-      `did not stop within ${allowedMs / 1000} s and was killed`,
-    );
+    const cause =
+      how === 'refused' ? 'could not be shut down' : `did not stop within ${allowedMs / 1000} s`;
+    this.#listener.onEvent('PROCESS_STOP_TIMEOUT', `${cause} and was killed`);
   }
 
   #enter(state: State): void {

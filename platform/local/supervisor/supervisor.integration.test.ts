@@ -304,6 +304,14 @@ test(
   },
 );
 
+test('says that a process was killed because the request to stop it failed', LIMIT, async () => {
+  const askToStop = () => Promise.reject(new Error('no response'));
+  supervisor.start(await specOf('mysql-0', SERVER, { kind: 'mysql', askToStop }));
+  await running('mysql-0');
+  await supervisor.stop();
+  assert.deepEqual(texts(), ['mysql-0 could not be shut down and was killed']);
+});
+
 test('the output of a process is in its log file', LIMIT, async () => {
   supervisor.start(
     await specOf('web-0', `console.log('hello'); console.error('world'); ${SERVER}`),
