@@ -11,6 +11,7 @@ import { mysqlOf } from '../upgrade/record.ts';
 import { loadLocalConfig, type LocalConfig } from './config.ts';
 import { backupPassword } from './data-directory.ts';
 import { pathsIn } from './layout.ts';
+import { overrideWarnings } from './overrides.ts';
 import { withScaledCounts } from './scaled-counts.ts';
 import type { StackDependencies } from './specs/parts.ts';
 
@@ -86,7 +87,8 @@ export async function reloadedParts(
   });
   // Keeps the running `linkPort`, because it may come from `start --links` instead of the settings.
   const config = withScaledCounts({ ...loaded, linkPort }, parts.dataDir);
-  for (const warning of config.warnings) send({ warning });
+  for (const warning of [...config.warnings, ...overrideWarnings(loaded, request.set)])
+    send({ warning });
   const changed = changedPaths(parts.config, config);
   const fixed = changed.filter((path) => fieldAt(path)?.node.needsRestart === true);
   if (fixed.length > 0)
