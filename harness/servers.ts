@@ -175,7 +175,7 @@ export class TestMember {
     });
 
   /** Stops mysqld the same way as the supervisor. */
-  readonly stop = async (): Promise<'ended' | 'killed'> => {
+  readonly stop = async (): Promise<'ended' | 'refused' | 'killed'> => {
     const { pid, ended } = this.#server;
     if (pid === 0) return 'ended';
     const { mysql } = await testPrograms();

@@ -166,7 +166,7 @@ test(
   LIMIT,
   async () => {
     await primary.freeze();
-    assert.equal(await primary.stop(), 'killed');
+    assert.equal(await primary.stop(), 'refused');
     const lock = `${primary.directory.socket}.lock`;
     writeFileSync(lock, `${process.pid}\n`, { flag: 'r+' });
     await primary.start();
