@@ -1,5 +1,3 @@
-import { spawn } from 'node:child_process';
-import { closeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemberProgress } from '../../../common/health/member-progress.ts';
 import { ioBytesOf } from '../../../common/system/io-progress.ts';
@@ -14,7 +12,7 @@ import {
 } from '../../../common/system/processes.ts';
 import type { State } from '../../status/process.ts';
 import type { SupervisorEventCode } from './events.ts';
-import { openLog } from './log-file.ts';
+import { spawnHeld } from './held-spawn.ts';
 import { Restarts } from './restarts.ts';
 import type { Ending, Launch, ProcessSpec, Recovery } from './spec.ts';
 import { watch, type Health } from './watch.ts';
@@ -185,14 +183,10 @@ export class Supervised {
     }
   }
 
-  async #spawn({ argv: [program = '', ...args], env, events = [] }: Launch): Promise<Outcome> {
-    const { cwd, logFile, recovery } = this.spec;
-    for (const event of events) this.#listener.onEvent('DATA_PREPARED', event);
-    const log = openLog(logFile);
-    // The child gets its own process group, so that Ctrl-C reaches only the supervisor, which then
-    // stops the processes in order.
-    const child = spawn(program, args, { cwd, env, detached: true, stdio: ['ignore', log, log] });
-    closeSync(log);
+  async #spawn(launch: Launch): Promise<Outcome> {
+    const { recovery } = this.spec;
+    for (const event of launch.events ?? []) this.#listener.onEvent('DATA_PREPARED', event);
+    const { child, release } = spawnHeld(launch, this.spec);
     const ended = new Promise<Outcome>((resolve, reject) => {
       child.once('error', reject);
       child.once('exit', (code, signal) => resolve(this.#exited(code, signal)));
@@ -210,6 +204,7 @@ export class Supervised {
     };
     this.#run = run;
     this.#listener.onChange();
+    release();
     void this.#watch(run, over.signal);
     if (recovery !== undefined) void this.#killWhenDamaged(recovery, run, over.signal);
     void this.spec.housekeeping?.(over.signal, pid);
@@ -250,7 +245,7 @@ export class Supervised {
     const onReady = (): void => {
       if (this.#state !== 'starting') return;
       this.#respondedAt = performance.now();
-      // A start script has replaced itself with the server by now.
+      // The shell has replaced itself with the server by now.
       run.program = programOf(run.pid);
       this.#enter('running');
       this.#listener.onReady(run.pid, AbortSignal.any([signal, this.#preparing.signal]));

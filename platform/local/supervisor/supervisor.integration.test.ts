@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
@@ -216,7 +216,7 @@ test(
     await running('web-0');
     assert.ok(texts().includes('web-0 could not be started: no binlogs to link'));
     assert.ok(texts().includes('web-0 2 binlogs linked'));
-    assert.ok(texts().includes('web-1 could not be started: spawn /nowhere/program ENOENT'));
+    assert.match(texts().join('\n'), /^web-1 could not be started: ENOENT.+\/nowhere\/program/m);
     assert.equal(status('web-1').state, 'backing-off');
   },
 );
@@ -230,6 +230,35 @@ test('supervisor.json lists the supervisor and every running process', LIMIT, as
   );
   assert.equal(runningRecord(join(directory, 'supervisor.json'))?.supervisor.pid, process.pid);
 });
+
+test(
+  'a supervisor that is killed while it records a process leaves no unrecorded server',
+  LIMIT,
+  async () => {
+    const marker = join(directory, 'started');
+    const script = `
+    import { writeSync } from 'node:fs';
+    import { Supervised } from ${JSON.stringify(import.meta.resolve('./supervised.ts'))};
+    const launch = () => ({ argv: ['/bin/sh', '-c', ': >started'], env: {} });
+    const one = new Supervised({ launch, cwd: '.', logFile: 'web-0.log' }, {
+      isWithdrawn: () => false,
+      onChange: () => {
+        if (one.run === undefined) return;
+        writeSync(1, String(one.run.pid));
+        process.kill(process.pid, 'SIGKILL');
+      },
+    });
+    one.start();`;
+    const killed = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
+      cwd: directory,
+      encoding: 'utf8',
+      timeout: LIMIT.timeout,
+    });
+    assert.match(killed.stdout, /^\d+$/, killed.stderr);
+    await waitFor('the child to exit', () => identify(Number(killed.stdout)) === undefined);
+    assert.equal(existsSync(marker), false);
+  },
+);
 
 test('a failed write of supervisor.json is reported once and retried', LIMIT, async () => {
   const path = join(directory, 'supervisor.json');
