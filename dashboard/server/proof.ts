@@ -72,6 +72,8 @@ export interface EdgeFault {
   readonly ports: ReadonlySet<number> | null;
   /** The addresses that reach only this nginx. Used when `ports` is unavailable. */
   readonly addresses?: ReadonlySet<string>;
+  /** When the addresses moved to another nginx. Defaults to `untilMs`. */
+  readonly movedMs?: number;
 }
 
 /**

@@ -42,6 +42,22 @@ test("if a failed nginx's connections are unknown, a failed request is attribute
   assert.equal(isOnBroken(failed(100, 1500, null), broken), false, 'never connected');
 });
 
+test('after the virtual IP has moved, only failures on earlier connections are attributed to the frozen nginx, until it is back', () => {
+  const address = 'http://127.0.0.1:8000';
+  const broken = {
+    fromMs: 1000,
+    movedMs: 1600,
+    untilMs: 6000,
+    ports: null,
+    addresses: new Set([address]),
+  };
+  const isExcused = (openedMs: number, startedMs: number) =>
+    isOnBroken(failed(startedMs, startedMs + 10, connection(1, openedMs, address)), broken);
+  assert.equal(isExcused(100, 5050), true);
+  assert.equal(isExcused(1601, 5050), false, 'opened to the new holder');
+  assert.equal(isExcused(100, 6001), false, 'sent after the return');
+});
+
 test('statistics include failures, the longest write gap and the maximum latencies', () => {
   const requests = requestsOf(
     request('create', 200, 250),

@@ -45,14 +45,14 @@ export const NOTICED_MS = 3000;
 /** Whether a request used a connection to a failed nginx during the fault. */
 export function isOnBroken(
   { connection, startedMs, endedMs }: Pick<TimedRequest, 'connection' | 'startedMs' | 'endedMs'>,
-  { fromMs, untilMs, ports, addresses }: EdgeFault,
+  { fromMs, untilMs, ports, addresses, movedMs = untilMs }: EdgeFault,
 ): boolean {
   if (endedMs < fromMs) return false;
   if (addresses !== undefined) {
     // A failed machine does not close its connections, so a request to it ends only at the client's
     // timeout. Attribute such a request to the fault, even if the request ended long after the
     // fault did.
-    const isOpen = connection !== null && connection.openedMs <= untilMs && startedMs <= untilMs;
+    const isOpen = connection !== null && connection.openedMs <= movedMs && startedMs <= untilMs;
     return isOpen && addresses.has(connection.address);
   }
   if (endedMs > untilMs + NOTICED_MS) return false;

@@ -95,11 +95,12 @@ const failover =
     await masterHolds(stage);
     steps.saw('nginx-0 holds the virtual IP again.');
     // Allow failures on all connections opened before the takeover, because they belong to the
-    // broken nginx-0.
-    const fromMs = steps.startedMs;
-    const untilMs = probed.result;
-    const addresses = new Set(stack.urls);
-    const damage = steps.damage({ fromMs, untilMs, ports: null, ...(!refuses && { addresses }) });
+    // broken nginx-0. One that waited throughout a freeze gets its response, and is reset only then.
+    const movedMs = probed.result;
+    const extent = refuses
+      ? { untilMs: movedMs }
+      : { untilMs: now(), movedMs, addresses: new Set(stack.urls) };
+    const damage = steps.damage({ fromMs: steps.startedMs, ports: null, ...extent });
     return { ...damage, outageMs: probed.outageMs };
   };
 
