@@ -322,7 +322,7 @@ slowTest(
 
 for (const fault of ['kill', 'switchover'])
   slowTest(
-    `a ${fault} rolls back an unfinished LOAD DATA LOCAL with error 1213`,
+    `a ${fault === 'kill' ? fault : 'forced switchover'} rolls back an unfinished LOAD DATA LOCAL with error 1213`,
     OPTIONS,
     async (t) => {
       await allowFiles();
@@ -345,7 +345,7 @@ for (const fault of ['kill', 'switchover'])
       const finishes = await Promise.all(
         loading.map(([name, one]) => startLoad(one, `${fault}_${name}`)),
       );
-      await (fault === 'kill' ? bed.fail('SIGKILL') : bed.switchover());
+      await (fault === 'kill' ? bed.fail('SIGKILL') : bed.forceSwitchover());
       assert.equal(await outcomeOf(open.query('COMMIT')), 1213);
       for (const finish of finishes) assert.equal(await finish(), 1213);
       assert.equal(await value(done, 'SELECT @n'), '2');

@@ -178,6 +178,13 @@ export class GatewayBed {
     await ordersOf(this.operator.context, this.operator.loop)[OPERATOR_API.switchover]?.({});
   }
 
+  /** A switchover that interrupts long writers. */
+  async forceSwitchover(): Promise<void> {
+    await this.primary();
+    const orders = ordersOf(this.operator.context, this.operator.loop);
+    await orders[OPERATOR_API.switchover]?.({ force: 'yes' });
+  }
+
   async stop(): Promise<void> {
     for (const connection of this.#connections) connection.destroy();
     for (const gateway of this.gateways) gateway.kill('SIGKILL');
