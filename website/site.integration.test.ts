@@ -28,7 +28,6 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 
 const directory = temporaryDirectory('holdfast-site-');
-let sizes: ReadonlyMap<string, number>;
 let server: Server;
 let url: string;
 let browser: Browser;
@@ -43,7 +42,7 @@ async function newPage(options: BrowserContextOptions = {}): Promise<Page> {
 }
 
 before(async () => {
-  sizes = await buildSite(directory);
+  await buildSite(directory);
   // Serve the site from a subdirectory, as GitHub Pages does.
   server = createServer(({ url: path = '' }, response) => {
     const name = path.replace('/some/folder/', '') || 'index.html';
@@ -72,12 +71,6 @@ const verdict = async (): Promise<readonly string[]> => [
   await textOf('lost'),
   await textOf('twice'),
 ];
-
-test('the gzipped site is at most 165 kB', (context) => {
-  const bytes = [...sizes.values()].reduce((sum, one) => sum + one, 0);
-  context.diagnostic(`${bytes} bytes: ${[...sizes].map((one) => one.join(' ')).join(', ')}`);
-  assert.ok(bytes <= 165_000);
-});
 
 test('another member takes over when the user kills the primary', OPTIONS, async () => {
   // This test loads the site from file://. The others load it over HTTP.

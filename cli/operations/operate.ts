@@ -1,4 +1,4 @@
-import { NO_TIMEOUT_MS } from '../../common/async/wait.ts';
+import { NO_TIMEOUT_MS } from '../../common/async/no-timeout.ts';
 import {
   OPERATOR_API,
   type FailoverOffer,

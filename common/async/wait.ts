@@ -60,6 +60,3 @@ export async function untilTick(
   const delayMs = everyMs - ((performance.now() + EARLY_MS) % everyMs) + EARLY_MS;
   await sleep(delayMs, undefined, { signal, ref }).catch(() => undefined);
 }
-
-/** The longest timer of Node.js, 24 days, as the timeout of work that grows with the data. */
-export const NO_TIMEOUT_MS = 2 ** 31 - 1;

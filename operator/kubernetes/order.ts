@@ -1,4 +1,4 @@
-import { NO_TIMEOUT_MS } from '../../common/async/wait.ts';
+import { NO_TIMEOUT_MS } from '../../common/async/no-timeout.ts';
 import { PORTS, SECRET } from '../../common/deployment/kubernetes.ts';
 import { OPERATOR_API, operatorToken } from '../../common/deployment/operator-api.ts';
 import { Api, defaultKubeConfig, pathsOf } from '../../common/kubernetes-client/api.ts';

@@ -1,4 +1,4 @@
-import { NO_TIMEOUT_MS } from '../../common/async/wait.ts';
+import { NO_TIMEOUT_MS } from '../../common/async/no-timeout.ts';
 import type { Endpoint, MemberAddress } from '../../common/mysql/members.ts';
 import { USERS } from '../../common/names.ts';
 import type { Clock } from '../ports.ts';

@@ -1,4 +1,4 @@
-import { NO_TIMEOUT_MS } from '../../common/async/wait.ts';
+import { NO_TIMEOUT_MS } from '../../common/async/no-timeout.ts';
 import { PASSWORDS_PATH, PORTS, SECRET, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { CLIENT_OPTIONS, type Cluster } from '../../import/cluster.ts';
