@@ -48,8 +48,9 @@ async function replicated(sql: string): Promise<void> {
 
 const ODD = '`a.b ``?``; é`';
 await replicated(`CREATE DATABASE ${ODD}; USE ${ODD};
-  CREATE TABLE ${ODD} (id INT PRIMARY KEY AUTO_INCREMENT, doc JSON, secret INT INVISIBLE);
-  INSERT INTO ${ODD} (doc, secret) VALUES ('{"a": 1}', 1);
+  CREATE TABLE ${ODD} (id INT PRIMARY KEY AUTO_INCREMENT, doc JSON, secret INT INVISIBLE,
+    KEY ((CAST(doc->'$.a' AS UNSIGNED ARRAY))));
+  INSERT INTO ${ODD} (doc, secret) VALUES ('{"a": [1, 2]}', 1);
   BEGIN; INSERT INTO ${ODD} (doc) VALUES (NULL); ROLLBACK;
   SET gtid_next = 'AUTOMATIC:early';
   CREATE DATABASE shop; USE shop;
@@ -207,16 +208,16 @@ slowTest(
   'if checksumming a table blocks replicated DDL, backup verification aborts that checksum, and repeats it for that table only',
   LIMIT,
   async (t) => {
-    // The checksum computes a virtual column for each row, so reading this table takes minutes.
-    await replicated(`CREATE DATABASE slow; USE slow; CREATE TABLE large (id INT PRIMARY KEY);
+    // The checksum reads the type of each value in a document, which is slow.
+    await replicated(`CREATE DATABASE slow; USE slow;
+    CREATE TABLE large (id INT PRIMARY KEY, digest JSON);
     INSERT INTO large WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 999)
-      SELECT id FROM n;
-    ALTER TABLE large ADD digest CHAR(64) AS (SHA2(REPEAT(id, 20000000), 256)) VIRTUAL`);
+      SELECT id, CONCAT('[', REPEAT('1,', 20000), '1]') FROM n`);
     using watcher = await replica.connect('operator');
     const isChecksumming = async (): Promise<boolean> =>
       (await value<number>(
         watcher,
-        "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'CHECKSUM%large%'",
+        "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT /*+%large%'",
       )) > 0;
     const reported: string[] = [];
     const backup = backUp(t.signal, (text) => reported.push(text));

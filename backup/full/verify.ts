@@ -137,13 +137,13 @@ async function readReplica(options: VerifyOptions, skipped: Set<string>): Promis
 
 async function checkTables({ server: { query }, report }: VerifyOptions): Promise<void> {
   const tables = (await tablesOf(query)).filter(({ engine }) => engine === 'InnoDB');
-  for (const [index, { name }] of tables.entries()) {
+  for (const [index, { path }] of tables.entries()) {
     report(`running CHECK TABLE: ${index} of ${tables.length} tables`);
-    const rows = await query(`CHECK TABLE ${name}`);
+    const rows = await query(`CHECK TABLE ${path}`);
     const status = rows.find((row) => row['Msg_type'] === 'status')?.['Msg_text'];
     if (status !== 'OK') {
       throw new Problem(
-        `Backup verification failed: CHECK TABLE reports that ${listed([name])} is ` +
+        `Backup verification failed: CHECK TABLE reports that ${listed([path])} is ` +
           `corrupt (${String(status)}). The backup is discarded and retried.`,
         { code: 'BACKUP_CORRUPT' },
       );

@@ -44,7 +44,7 @@ async function inspect<T>(
       return work(query, Number(id));
     });
   } catch (error) {
-    // Kill the session, because mysqld would continue a CHECKSUM TABLE after the disconnect and
+    // Kill the session, because mysqld would continue a table scan after the disconnect and
     // keep its metadata lock.
     if (signal.aborted && id !== undefined) {
       await pool.run('KILL ?', [id], { deadlineMs: KILL_MS }).catch(() => undefined);
@@ -94,9 +94,9 @@ export const readDonorSettings = (inspection: Inspection): Promise<DonorSettings
 export const checkEngines = (inspection: Inspection): Promise<void> =>
   inspect(inspection, async (query) => {
     const found: string[] = [];
-    for (const { name, engine } of await tablesOf(query)) {
-      const rows = engine === 'InnoDB' ? [] : await query(`SELECT 1 FROM ${name} LIMIT 1`);
-      if (rows.length > 0) found.push(`${name} (${engine})`);
+    for (const { path, engine } of await tablesOf(query)) {
+      const rows = engine === 'InnoDB' ? [] : await query(`SELECT 1 FROM ${path} LIMIT 1`);
+      if (rows.length > 0) found.push(`${path} (${engine})`);
     }
     if (found.length === 0) return;
     throw new Problem(

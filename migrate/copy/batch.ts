@@ -1,8 +1,9 @@
 import { bytesOf } from '../../common/sql/latin1.ts';
 import { quoted } from '../../common/sql/quote.ts';
+import type { Column } from '../../servers/mysql/columns.ts';
 import { Broken, Rejected } from '../errors.ts';
 import type { MigrationSession } from '../session.ts';
-import type { Column, Table } from '../snapshot/tables.ts';
+import type { Table } from '../snapshot/tables.ts';
 import { escaped } from './escaped.ts';
 import { jsonExpression } from './json.ts';
 

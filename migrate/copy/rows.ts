@@ -1,10 +1,10 @@
 import { type Duplex, Readable } from 'node:stream';
 import type { Connection } from 'mysql2';
 import { bytesOf } from '../../common/sql/latin1.ts';
+import { columnsOf, exactValue } from '../../servers/mysql/columns.ts';
 import { Broken } from '../errors.ts';
 import { type MigrationSession, translated } from '../session.ts';
-import { columnsOf, type Table } from '../snapshot/tables.ts';
-import { exactValue } from '../snapshot/values.ts';
+import type { Table } from '../snapshot/tables.ts';
 import { Batch, type Row } from './batch.ts';
 
 /**

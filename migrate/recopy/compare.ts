@@ -1,12 +1,12 @@
 import type { Named } from '../../common/sql/token-cursor.ts';
 import { differences } from '../../servers/mysql/fingerprints.ts';
+import { rowsFingerprint } from '../../servers/mysql/row-fingerprint.ts';
 import { Unavailable } from '../errors.ts';
 import type { MigrationSession } from '../session.ts';
 import { definitionsOf } from '../snapshot/definitions.ts';
 import { tablesWith } from '../snapshot/owners.ts';
 import type { Snapshot } from '../snapshot/snapshot.ts';
 import { groupsOf, type Table } from '../snapshot/tables.ts';
-import { rowsFingerprint } from '../verify/rows.ts';
 
 /* Compares a snapshot of the origin with a destination that is paused at the same position. */
 

@@ -6,7 +6,7 @@ import type { MigrationSession } from '../session.ts';
  * An SQL aggregate that hashes values regardless of their order. Unlike with XOR, duplicates do not
  * cancel out.
  */
-export const sumOfHashes = (value: string): string =>
+const sumOfHashes = (value: string): string =>
   `SUM(CAST(CONV(LEFT(SHA2(${value}, 256), 16), 16, 10) AS UNSIGNED))`;
 
 const ofTable = (kind: string, view: string, columns: string, db = 'TABLE_SCHEMA') => ({

@@ -1,13 +1,14 @@
 import { addAbortListener } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { columnsOf } from '../../servers/mysql/columns.ts';
 import { Broken, Rejected, Unavailable } from '../errors.ts';
 import type { MigrationPosition } from '../position.ts';
 import { runningStatements } from '../process-list.ts';
 import type { Server } from '../server.ts';
 import { MigrationSession } from '../session.ts';
 import { BEGIN, beginBetweenCommits, beginUnderLock, SHOW_ALL_COLUMNS } from './begin.ts';
-import { columnsOf, type Table, tableIds, type TableIds } from './tables.ts';
+import { type Table, tableIds, type TableIds } from './tables.ts';
 
 /**
  * The LOCK TABLES mode for each attempt to start a snapshot; undefined means no locks. Lock-free

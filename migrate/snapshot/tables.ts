@@ -1,4 +1,4 @@
-import { literal, literals, qualified } from '../../common/sql/quote.ts';
+import { literals, qualified } from '../../common/sql/quote.ts';
 import type { MigrationSession } from '../session.ts';
 
 export interface Table {
@@ -7,13 +7,6 @@ export interface Table {
   /** The quoted and qualified table name, for statements and messages. */
   readonly path: string;
   readonly estimatedBytes: number;
-}
-
-export interface Column {
-  readonly name: string;
-  /** The data type without length or attributes, such as `varchar`. */
-  readonly type: string;
-  readonly generation: 'VIRTUAL' | 'STORED' | null;
 }
 
 /**
@@ -36,12 +29,6 @@ export async function tablesOf(
     estimatedBytes: Number(bytes),
   }));
 }
-
-export const columnsOf = (session: MigrationSession, table: Table): Promise<readonly Column[]> =>
-  session.query<Column>(`SELECT COLUMN_NAME AS name, DATA_TYPE AS type,
-      REGEXP_SUBSTR(EXTRA, 'VIRTUAL|STORED') AS generation FROM information_schema.COLUMNS
-    WHERE TABLE_SCHEMA = ${literal(table.database)} AND TABLE_NAME = ${literal(table.name)}
-    ORDER BY ORDINAL_POSITION`);
 
 /**
  * Looks up the InnoDB IDs of a table's partitions. RENAME preserves the IDs, and TRUNCATE changes

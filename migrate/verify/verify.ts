@@ -1,11 +1,11 @@
 import { listed } from '../../servers/mysql/fingerprints.ts';
+import { rowsFingerprint } from '../../servers/mysql/row-fingerprint.ts';
 import { Refused } from '../errors.ts';
 import type { Direction } from '../server.ts';
 import { Snapshot } from '../snapshot/snapshot.ts';
 import { groupsOf, type Table, tablesOf } from '../snapshot/tables.ts';
 import { align } from './align.ts';
 import { recheck, refusePrepared } from './recheck.ts';
-import { rowsFingerprint } from './rows.ts';
 
 interface VerifyOptions {
   readonly signal: AbortSignal;

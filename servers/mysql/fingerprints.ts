@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto';
 import { UNSAFE_ROLE, USERS } from '../../common/names.ts';
 import { quoted } from '../../common/sql/quote.ts';
 import type { Row } from '../../mysql-client/connections/connections.ts';
+import type { TableName } from './columns.ts';
+import { rowsFingerprint } from './row-fingerprint.ts';
 
 /* Computes a fingerprint of each database, table, stored object and account, to verify backups. */
 
@@ -12,9 +14,9 @@ export type Query = (sql: string) => Promise<readonly Row[]>;
 export type Fingerprints = ReadonlyMap<string, string>;
 
 /** A base table. */
-export interface Table {
+export interface Table extends TableName {
   /** The quoted and schema-qualified name, for statements and messages. */
-  readonly name: string;
+  readonly path: string;
   readonly engine: string;
 }
 
@@ -63,7 +65,9 @@ const TABLES = `SELECT TABLE_SCHEMA AS db, TABLE_NAME AS name, ENGINE AS engine
 /** The tables of all databases, with any engine. */
 export const tablesOf = async (query: Query): Promise<readonly Table[]> =>
   (await query(TABLES)).map(({ db, name, engine }) => ({
-    name: qualified(db, name),
+    database: String(db),
+    name: String(name),
+    path: qualified(db, name),
     engine: String(engine),
   }));
 
@@ -174,25 +178,24 @@ async function accounts(query: Query): Promise<readonly Part[]> {
 
 /**
  * The errors that mean that a table was dropped or altered while being read: ER_BAD_DB_ERROR,
- * ER_NO_SUCH_TABLE and ER_TABLE_DEF_CHANGED.
+ * ER_BAD_FIELD_ERROR, ER_NO_SUCH_TABLE, ER_TABLE_DEF_CHANGED and ER_TABLESPACE_DISCARDED.
  */
-const CHANGED = new Set([1049, 1146, 1412]);
+const CHANGED = new Set([1049, 1054, 1146, 1412, 1814]);
 
 /**
- * Fingerprints a table's definition and rows. CHECKSUM TABLE includes invisible columns.
+ * Fingerprints a table's definition and rows.
  * @returns undefined if the table was dropped or altered concurrently, or has no tablespace
  */
-export async function tableFingerprint(query: Query, { name }: Table): Promise<string | undefined> {
+export async function tableFingerprint(query: Query, table: Table): Promise<string | undefined> {
   try {
-    const [created] = await query(`SHOW CREATE TABLE ${name}`);
+    const [created] = await query(`SHOW CREATE TABLE ${table.path}`);
     // Ignore AUTO_INCREMENT, which a rolled-back insert advances only on the primary.
     const definition = String(created?.['Create Table']).replace(
       /^(\).*?) AUTO_INCREMENT=\d+/m,
       '$1',
     );
-    const checksum = (await query(`CHECKSUM TABLE ${name}`))[0]?.['Checksum'];
-    if (typeof checksum !== 'number') return undefined;
-    return `${checksum} ${createHash('sha256').update(definition).digest('hex')}`;
+    const rows = await rowsFingerprint({ query }, table);
+    return `${rows} ${createHash('sha256').update(definition).digest('hex')}`;
   } catch (cause) {
     const { errno = 0 } = cause as { readonly errno?: number };
     if (CHANGED.has(errno)) return undefined;
@@ -201,7 +204,7 @@ export async function tableFingerprint(query: Query, { name }: Table): Promise<s
 }
 
 /** The key of a table in {@link Fingerprints}. */
-export const describe = ({ name }: Table): string => `table ${name}`;
+export const describe = ({ path }: Table): string => `table ${path}`;
 
 /** Fingerprints everything that is replicated, except tables. */
 export async function catalogFingerprints(query: Query): Promise<Fingerprints> {

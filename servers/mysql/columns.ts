@@ -1,5 +1,30 @@
-import { quoted } from '../../common/sql/quote.ts';
-import type { Column } from './tables.ts';
+import { literal, quoted } from '../../common/sql/quote.ts';
+
+/** A session on any MySQL server. */
+export interface Reader {
+  readonly query: (sql: string) => Promise<readonly Readonly<Record<string, unknown>>[]>;
+}
+
+export interface TableName {
+  readonly database: string;
+  readonly name: string;
+}
+
+export interface Column {
+  readonly name: string;
+  /** The data type without length or attributes, such as `varchar`. */
+  readonly type: string;
+  readonly generation: 'VIRTUAL' | 'STORED' | null;
+}
+
+/** Lists a table's columns, including invisible ones. The list is empty if there is no such table. */
+export async function columnsOf(reader: Reader, table: TableName): Promise<readonly Column[]> {
+  const rows = await reader.query(`SELECT COLUMN_NAME AS name, CONVERT(DATA_TYPE, CHAR) AS type,
+      REGEXP_SUBSTR(EXTRA, 'VIRTUAL|STORED') AS generation FROM information_schema.COLUMNS
+    WHERE TABLE_SCHEMA = ${literal(table.database)} AND TABLE_NAME = ${literal(table.name)}
+    ORDER BY ORDINAL_POSITION`);
+  return rows as readonly unknown[] as readonly Column[];
+}
 
 /**
  * An SQL expression that returns a type code for each value in a JSON document: the root, then all

@@ -1,0 +1,66 @@
+import { qualified, quoted } from '../../common/sql/quote.ts';
+import { type Column, columnsOf, exactValue, type Reader, type TableName } from './columns.ts';
+
+/*
+ * The logical comparison of tables, which backups, migrations and the operator share. Two tables
+ * have the same fingerprint if a client reads the same rows from them, in any order. CHECKSUM TABLE
+ * is unsuitable, because it depends on indexes and on the storage format.
+ */
+
+/** Makes the result independent of the session's settings. */
+const SETTINGS = [
+  "time_zone = '+00:00'",
+  "sql_mode = 'ALLOW_INVALID_DATES'",
+  'group_concat_max_len = 4294967295',
+  'max_execution_time = 0',
+  'sql_big_selects = ON',
+  'sql_select_limit = 1',
+]
+  .map((setting) => `SET_VAR(${setting})`)
+  .join(' ');
+
+/** Stands for NULL. It is larger than any CRC. */
+const NULL_CRC = 2 ** 32;
+/** Reading the types in a document wraps it in two arrays, and MySQL allows 100 levels. */
+const DEEPEST_TYPED_JSON = 98;
+
+/** Hashes each value by itself, so that no row can exceed `max_allowed_packet`. */
+function crcsOf(column: Column): readonly string[] {
+  const [value = '', ...details] = exactValue(column);
+  const readable = (detail: string): string =>
+    column.type === 'json'
+      ? `IF(JSON_DEPTH(t.${quoted(column.name)}) > ${DEEPEST_TYPED_JSON}, NULL, ${detail})`
+      : detail;
+  return [
+    column.type === 'vector' ? `CAST(${value} AS BINARY)` : value,
+    ...details.map(readable),
+  ].map((sql) => `IFNULL(CRC32(${sql}), ${NULL_CRC})`);
+}
+
+/**
+ * Builds the query for the `fingerprint` of a table's rows: their number, and the sum of their
+ * hashes. It misses a difference about once in a billion times.
+ *
+ * Virtual columns store nothing, and are left out. Unlike with XOR, equal rows do not cancel out in
+ * a sum. A CRC is linear, so each is hashed again as decimal text. Otherwise, two rows that have
+ * swapped a value could keep their sum.
+ * @param range a condition on the primary key. Default: all rows
+ */
+export function fingerprintQuery(
+  { database, name }: TableName,
+  columns: readonly Column[],
+  range?: string,
+): string {
+  const crcs = columns.filter(({ generation }) => generation !== 'VIRTUAL').flatMap(crcsOf);
+  const row = `CRC32(CRC32(CONCAT_WS(',', ${crcs.join(', ') || "''"})))`;
+  // A covering secondary index could differ from the rows.
+  const rows = range === undefined ? 'USE INDEX ()' : `FORCE INDEX (PRIMARY) WHERE ${range}`;
+  return `SELECT /*+ ${SETTINGS} */ CONCAT_WS(' ', COUNT(*), SUM(${row})) AS fingerprint
+    FROM ${qualified(database, name)} AS t ${rows}`;
+}
+
+/** Fingerprints all rows of a table. */
+export async function rowsFingerprint(reader: Reader, table: TableName): Promise<string> {
+  const [row] = await reader.query(fingerprintQuery(table, await columnsOf(reader, table)));
+  return String(row?.['fingerprint']);
+}
