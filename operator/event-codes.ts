@@ -89,6 +89,9 @@ export const EVENT_CODES = {
   SCHEDULED_EVENT_UNKNOWN: warning(
     'A scheduled event stays disabled: its earlier state is unknown.',
   ),
+  SCHEDULED_EVENT_INTERRUPTED: warning(
+    'A one-time event is not repeated on a new primary, and its work may be incomplete.',
+  ),
   SCHEDULED_EVENTS_FAILED: warning('Enabling or recording scheduled events failed.'),
   EXPIRY_NEAR: warning('A certificate or a password expires soon. Repeated daily.'),
   EXPIRY_PASSED: warning('A certificate or a password has expired. Repeated daily.'),

@@ -26,11 +26,14 @@ export interface QueryEvent {
   readonly isAtomic: boolean;
   /** Whether the statement used a temporary table. */
   readonly isThreadSpecific: boolean;
+  /** The session's `sql_auto_is_null`. */
+  readonly isAutoNull: boolean;
 }
 
 /** Offsets in the event's body. */
 const FIELD = { databaseLength: 8, errno: 9, statusLength: 11, status: 13 } as const;
 const CODE = { flags: 0, timeZone: 5, invoker: 11, databases: 12, microseconds: 13, xid: 17 };
+const AUTO_IS_NULL = 1 << 14;
 const NO_FOREIGN_KEY_CHECKS = 1 << 26;
 const THREAD_SPECIFIC = 1 << 2;
 const TOO_MANY_DATABASES = 254;
@@ -145,5 +148,6 @@ export function parseQueryEvent(event: Buffer): QueryEvent {
     changedDatabases: texts(CODE.databases),
     isAtomic: status.has(CODE.xid),
     isThreadSpecific: (event.readUInt16LE(AT.flags) & THREAD_SPECIFIC) !== 0,
+    isAutoNull: (number(CODE.flags) & AUTO_IS_NULL) !== 0,
   };
 }

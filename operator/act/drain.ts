@@ -6,6 +6,7 @@ import { describeWriters, isLong } from '../decide/writers.ts';
 import { readWriters } from '../mysql/writers.ts';
 import { AbandonedError, controlOf, type Context } from './context.ts';
 import { closeBeforeRollback, closeQuickly, demote } from './demote.ts';
+import { makeEventsHarmless } from './drain-events.ts';
 import { afterGateways } from './drain-gateways.ts';
 
 /** Timeout for the replicas to catch up once the old primary has stopped accepting writes, ms. */
@@ -27,8 +28,10 @@ export async function drain(context: Context, plan: Failover): Promise<Failover>
   // `closeQuickly` stops writes sooner than `demote`, but does not prepare the old primary to
   // become a replica. Use `demote` if the other members alone are not a quorum, because the old
   // primary is then fenced too, and may have to become a replica immediately.
-  const close = (): ReturnType<typeof closeBeforeRollback> => {
+  const close = async (): Promise<Awaited<ReturnType<typeof closeBeforeRollback>> | 'open'> => {
     began = clock.now();
+    if (isPlanned(plan) && !(await makeEventsHarmless(context, from)) && !isNeeded(context, plan))
+      return 'open';
     if (fence.length < context.quorum) return demote(context, from);
     return (isNeeded(context, plan) ? closeQuickly : closeBeforeRollback)(context, from);
   };
@@ -36,6 +39,8 @@ export async function drain(context: Context, plan: Failover): Promise<Failover>
     ? afterGateways(context, from, close, () => hasLongWriter(context, plan, from))
     : close());
   if (closed === 'restarted') return plan;
+  // As after a crash, the fence then keeps whatever the old primary still commits from the replicas.
+  if (closed === 'open') return { ...plan, drain: false };
   const { executed } = await controlOf(context, from).status();
   const until = clock.now() + CATCH_UP_MS + context.watch.commitGraceMs(from);
   const caughtUp = await waitForReplicas(context, plan, { executed, until });

@@ -1,4 +1,5 @@
 import { createConnection, type Connection, type QueryError } from 'mysql2';
+import { startDump } from '../../common/binlog/dump-packets.ts';
 import { TLS_FILES } from '../../common/deployment/kubernetes.ts';
 import type { Endpoint, MemberAddress } from '../../common/mysql/members.ts';
 import { cutOff, wasGreeted } from '../../mysql-client/connections/cut-off.ts';
@@ -79,6 +80,11 @@ export interface AdminSession {
     deadlineMs: number,
     values?: readonly unknown[],
   ) => Promise<readonly Row[]>;
+  /**
+   * Requests a binary log stream, and returns its bytes. The session can then only be ended.
+   * @param idleMs the stream fails after this long without data
+   */
+  readonly dump: (request: Buffer, idleMs: number) => AsyncIterable<Buffer>;
   /** Resolves when the connection is lost or ended. The error says why. */
   readonly lost: Promise<Error>;
   readonly alive: boolean;
@@ -207,6 +213,11 @@ function wrap(
     end: () => {
       cutOff(connection);
       loss.report(new Error('connection closed by the operator'));
+    },
+    dump: (request, idleMs) => {
+      const socket = startDump(connection, request);
+      const timeout = `${name}: no binary log data within ${idleMs} ms`;
+      return socket.setTimeout(idleMs, () => socket.destroy(new DeadlineError(timeout)));
     },
     query: async (sql, deadlineMs, values = []) => {
       const what = `${name}: ${sql.slice(0, 80)}${sql.length > 80 ? '…' : ''}`;

@@ -1,11 +1,11 @@
 import type { AdminSession } from '../mysql/session.ts';
 import { parseEventStatement, type EventStatement } from './event-statement.ts';
 
-const DEADLINE_MS = 30_000;
+export const DEADLINE_MS = 30_000;
 /** Binlog events per query: few enough not to delay the control loop. */
 const PAGE = 2000;
 /** Once this many bytes have been read, no older binary log is opened. */
-const MOST_BYTES = 256 * 2 ** 20;
+export const MOST_BYTES = 256 * 2 ** 20;
 
 /**
  * Reads the statements about scheduled events from a member's binlogs, beginning with the newest

@@ -18,6 +18,20 @@ export interface ScheduledEvent extends EventName {
   readonly alteredAt: number;
   /** Seconds since `alteredAt`. */
   readonly age: number;
+  /** When the only or first run is due, in Unix seconds. */
+  readonly dueAt: number;
+  /** Seconds until `dueAt`. */
+  readonly dueIn: number;
+  readonly isRecurring: boolean;
+  /** Whether the event is kept after its last run (`ON COMPLETION PRESERVE`). */
+  readonly isPreserved: boolean;
+  /**
+   * This member has begun the event's last run. MySQL disables the event at that moment, and does
+   * not replicate the change.
+   */
+  readonly hasBegun: boolean;
+  /** The event was last altered on another member, so its status may have come with a clone. */
+  readonly isInherited: boolean;
   /** The definer's account, as `user@host`. */
   readonly definer: string;
   readonly characterSet: string;

@@ -5,19 +5,24 @@ import type { Context } from '../act/context.ts';
 import { servingPrimary } from '../decide/roles.ts';
 import { printable } from '../diagnose/text.ts';
 import type { ControlLoop } from '../loop.ts';
-import { pollMember, type Access } from '../mysql/poller.ts';
+import { adminSession, pollMember, type Access } from '../mysql/poller.ts';
 import { errnoOf, type AdminSession } from '../mysql/session.ts';
+import { committedBy } from './attribution.ts';
 import { readEventStatements } from './binlog.ts';
+import { CLOCK_SKEW_SECONDS, readEventHistory } from './event-commits.ts';
 import { keyOf, type EventRecord, type ScheduledEvent } from './events.ts';
-import { planFor } from './plan.ts';
+import { planFor, type Restoration } from './plan.ts';
 import {
   deleteRecords,
   endHold,
   isHeld,
   limitLockWaits,
   readEvents,
+  readIndirections,
   readRecords,
   readScheduler,
+  readSuspect,
+  readWorkers,
   setStatus,
   startScheduler,
   stopScheduler,
@@ -60,7 +65,7 @@ export function keepEventsRunning(
 ): EventHold {
   const keepers: EventKeeper[] = [];
   for (const member of context.platform.members) {
-    const keeper = new EventKeeper(context, loop, member.name);
+    const keeper = new EventKeeper(context, loop, member.name, () => adminSession(access, member));
     keepers.push(keeper);
     void pollMember(access, member, {
       signal,
@@ -101,6 +106,9 @@ class EventKeeper {
   readonly #context: Context;
   readonly #loop: ControlLoop;
   readonly #member: string;
+  readonly #open: () => Promise<AdminSession>;
+  /** For each one-time event that has begun, the runs that were in progress when it was noticed. */
+  #workers = new Map<string, readonly number[]>();
   readonly #prepared = new WeakSet<AdminSession>();
   /**
    * The scheduled events whose status was not found in the binary logs, keyed by name and time of
@@ -115,10 +123,16 @@ class EventKeeper {
   #hasRecords = true;
   #isHeld = false;
 
-  constructor(context: Context, loop: ControlLoop, member: string) {
+  constructor(
+    context: Context,
+    loop: ControlLoop,
+    member: string,
+    open: () => Promise<AdminSession>,
+  ) {
     this.#context = context;
     this.#loop = loop;
     this.#member = member;
+    this.#open = open;
   }
 
   /** Whether nothing can change without a write: this member is idle, and runs no event. */
@@ -162,15 +176,40 @@ class EventKeeper {
     this.#unknown = this.#unknown.intersection(new Set(events.map(versionOf)));
     const records = events.length > 0 || this.#hasRecords ? await readRecords(session) : [];
     this.#hasRecords = events.length + records.length > 0;
-    const { restore, lookUp, record, forget } = planFor(events, records);
-    for (const { event, enabled } of restore) await this.#restore(session, event, enabled);
+    // MySQL would repeat a first run that the previous primary has begun in this very second.
+    if (!isRunning && events.some(({ isRecurring, dueIn }) => isRecurring && dueIn === 0)) return;
+    const inProgress = await this.#inProgress(session, events);
+    const { restore, lookUp, record, forget } = planFor(events, records, { isRunning, inProgress });
     this.#isHeld = !isRunning && (await isHeld(session));
+    // An enabled event must be settled before the scheduler starts. The others must wait for it,
+    // because at its start it discards any one-time event that this member has ever run.
+    const early = restore.filter(({ event }) => event.status === 'ENABLED');
+    await this.#restoreAll(session, early);
     if (this.releases.size > 0 && this.#mayWrite) await this.#release(session);
     const mayStart = !isRunning && !this.#isHeld && setting !== 'DISABLED';
     if (mayStart && this.#mayWrite) await startScheduler(session);
+    await this.#restoreAll(
+      session,
+      restore.filter((one) => !early.includes(one)),
+    );
     if (record.length > 0 && this.#mayWrite) await writeRecords(session, record);
     await this.#lookUp(session, lookUp, records);
     if (forget.length > 0 && this.#mayWrite) await deleteRecords(session, forget);
+  }
+
+  /** Returns the one-time events that have begun, and may not have ended. */
+  async #inProgress(
+    session: AdminSession,
+    events: readonly ScheduledEvent[],
+  ): Promise<readonly ScheduledEvent[]> {
+    const begun = events.filter(({ hasBegun, isRecurring }) => hasBegun && !isRecurring);
+    const mayRun = (event: ScheduledEvent): boolean =>
+      this.#workers.get(versionOf(event))?.length !== 0;
+    const now = begun.some(mayRun) ? await readWorkers(session) : [];
+    const remaining = (event: ScheduledEvent): readonly number[] =>
+      this.#workers.get(versionOf(event))?.filter((id) => now.includes(id)) ?? now;
+    this.#workers = new Map(begun.map((event) => [versionOf(event), remaining(event)]));
+    return begun.filter(mayRun);
   }
 
   async #release(session: AdminSession): Promise<void> {
@@ -193,11 +232,47 @@ class EventKeeper {
     const statements = await readEventStatements(session, (found) =>
       open.every((event) => trace(event, found, records).isFinal),
     );
+    const found: Restoration[] = [];
     for (const event of open) {
       const { enabled } = trace(event, statements, records);
       if (enabled === undefined) this.#giveUp(event);
-      else await this.#restore(session, event, enabled);
+      else found.push({ event, enabled });
     }
+    await this.#restoreAll(session, found);
+  }
+
+  /** Restores each status, but disables a one-time event that may have committed changes. */
+  async #restoreAll(session: AdminSession, all: readonly Restoration[]): Promise<void> {
+    // The binary logs of restored data are incomplete, and an administrator decides what runs.
+    const due = all.filter(
+      ({ event, enabled }) =>
+        enabled && !event.isRecurring && event.dueIn <= CLOCK_SKEW_SECONDS && !this.#isHeld,
+    );
+    for (const { event, enabled } of all.filter((one) => !due.includes(one)))
+      await this.#restore(session, event, enabled);
+    if (due.length === 0) return;
+    const since = Math.min(...due.map(({ event }) => event.dueAt));
+    const history = await readEventHistory(session, this.#open, since);
+    const indirections = await readIndirections(session);
+    for (const { event } of due) {
+      const suspect = await readSuspect(session, event);
+      if (suspect === undefined) continue;
+      const committed = committedBy(suspect, history, indirections);
+      const mayRun = committed === 'nothing' || (committed === 'unknown' && event.dueIn > 0);
+      await this.#restore(session, event, mayRun);
+      if (!mayRun) this.#warnOfInterruption(event, committed === 'changes');
+    }
+  }
+
+  #warnOfInterruption(event: ScheduledEvent, hasCommits: boolean): void {
+    const reason = hasCommits
+      ? 'it may have committed changes before the primary changed'
+      : 'the binary logs do not show whether it has committed changes';
+    this.#context.journal.warn(
+      'SCHEDULED_EVENT_INTERRUPTED',
+      `The one-time event ${nameOf(event)} is disabled and not repeated: ${reason}. ` +
+        'Check whether its work is complete, then drop it or create it again',
+    );
   }
 
   #giveUp(event: ScheduledEvent): void {

@@ -1,6 +1,7 @@
 import { EVENT_HOLD_TABLE, OPERATOR_DATABASE } from '../../common/names.ts';
 import { quoted } from '../../common/sql/quote.ts';
 import { errnoOf, type AdminSession } from '../mysql/session.ts';
+import type { Suspect } from './attribution.ts';
 import type { EventName, EventRecord, ScheduledEvent } from './events.ts';
 
 /**
@@ -82,6 +83,18 @@ export async function limitLockWaits(session: AdminSession): Promise<void> {
   await session.query(`SET SESSION lock_wait_timeout = ${LOCK_WAIT_SECONDS}`, DEADLINE_MS);
 }
 
+export const WORKERS_STATEMENT = `SELECT PROCESSLIST_ID AS worker FROM performance_schema.threads
+  WHERE NAME = 'thread/sql/event_worker'`;
+
+/** Lists the connection IDs of the runs in progress. MySQL does not show which event each runs. */
+export const readWorkers = async (session: AdminSession): Promise<readonly number[]> =>
+  (await session.query(WORKERS_STATEMENT, DEADLINE_MS)).map((row) => Number(row['worker']));
+
+/** Converts a column that MySQL shows in the event's own time zone to Unix seconds. */
+const secondsOf = (column: string): string =>
+  `UNIX_TIMESTAMP(CONVERT_TZ(${column}, TIME_ZONE, '+00:00'))`;
+const DUE_AT = secondsOf('COALESCE(EXECUTE_AT, STARTS)');
+
 /**
  * Reads the scheduled events.
  * @param only the one event to read; by default, all events are read
@@ -94,6 +107,10 @@ export async function readEvents(
     `SELECT EVENT_SCHEMA AS \`schema\`, EVENT_NAME AS name,
     STATUS AS status, UNIX_TIMESTAMP(LAST_ALTERED) AS alteredAt,
     TIMESTAMPDIFF(SECOND, LAST_ALTERED, NOW()) AS age, DEFINER AS definer,
+    ${DUE_AT} AS dueAt, ${DUE_AT} - UNIX_TIMESTAMP() AS dueIn,
+    EXECUTE_AT IS NULL AS isRecurring, ON_COMPLETION = 'PRESERVE' AS isPreserved,
+    STATUS = 'DISABLED' AND ${secondsOf('LAST_EXECUTED')} >= UNIX_TIMESTAMP(LAST_ALTERED) AS hasBegun,
+    ORIGINATOR <> @@global.server_id AS isInherited,
     CHARACTER_SET_CLIENT AS characterSet, COLLATION_CONNECTION AS collation
     FROM information_schema.events ${only ? 'WHERE EVENT_SCHEMA = ? AND EVENT_NAME = ?' : ''}`,
     DEADLINE_MS,
@@ -101,8 +118,43 @@ export async function readEvents(
   );
   return rows.map(
     (row) =>
-      ({ ...row, alteredAt: Number(row['alteredAt']), age: Number(row['age']) }) as ScheduledEvent,
+      ({
+        ...row,
+        alteredAt: Number(row['alteredAt']),
+        age: Number(row['age']),
+        dueAt: Number(row['dueAt']),
+        dueIn: Number(row['dueIn']),
+        isRecurring: Number(row['isRecurring']) === 1,
+        isPreserved: Number(row['isPreserved']) === 1,
+        hasBegun: Number(row['hasBegun']) === 1,
+        isInherited: Number(row['isInherited']) === 1,
+      }) as ScheduledEvent,
   );
+}
+
+/** Reads what decides whether a transaction can belong to an event; undefined if it was dropped. */
+export async function readSuspect(
+  session: AdminSession,
+  { schema, name, dueAt, hasBegun }: ScheduledEvent,
+): Promise<Suspect | undefined> {
+  const [row] = await session.query(
+    `SELECT EVENT_DEFINITION AS body, @@global.server_id AS serverId
+    FROM information_schema.events WHERE EVENT_SCHEMA = ? AND EVENT_NAME = ?`,
+    DEADLINE_MS,
+    [schema, name],
+  );
+  if (row === undefined) return undefined;
+  const notOn = hasBegun ? undefined : Number(row['serverId']);
+  return { dueAt, body: String(row['body']), notOn };
+}
+
+/** Lists the names of all routines and views. */
+export async function readIndirections(session: AdminSession): Promise<readonly string[]> {
+  const read = (sql: string) => session.query(sql, DEADLINE_MS);
+  const routines = await read('SELECT ROUTINE_NAME AS name FROM information_schema.routines');
+  const views = await read(`SELECT TABLE_NAME AS name FROM information_schema.views
+    WHERE TABLE_SCHEMA <> 'sys'`);
+  return [...routines, ...views].map((row) => String(row['name']));
 }
 
 export async function readRecords(session: AdminSession): Promise<readonly EventRecord[]> {

@@ -9,7 +9,7 @@ import {
 import type { Way } from '../environment/network.ts';
 import { KERNEL, type Entry, type Process } from '../environment/timeline.ts';
 import type { ModelMember, World, Mysqld } from '../model.ts';
-import type { Outcome, ServerSession } from './protocol.ts';
+import { ModelError, type Outcome, type ServerSession } from './protocol.ts';
 
 /** The process that opens a connection, and its host. */
 interface Caller {
@@ -171,6 +171,10 @@ class ClientSession implements AdminSession {
     const sent = { statement, sql, values, sentAt: timeline.now };
     network.send(this.#up, () => this.#mysqld.receive(this.#server, sent), this.#mysqld.process);
     return promise;
+  }
+
+  dump(): never {
+    throw new ModelError('The simulated mysqld streams its binary log only to replicas.');
   }
 
   onResponse(statement: number, outcome: Outcome): void {

@@ -31,6 +31,7 @@ import {
   STATUS_STATEMENT_WITHOUT_ROW,
 } from '../../../operator/mysql/status.ts';
 import { TRANSACTIONS_STATEMENT, WRITERS_STATEMENT } from '../../../operator/mysql/writers.ts';
+import { WORKERS_STATEMENT } from '../../../operator/scheduler/statements.ts';
 import type { Mysqld, Handler } from '../model.ts';
 import {
   applierErrors,
@@ -193,6 +194,8 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
   [CATALOG_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   [BACKTICKS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   [SESSIONS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
+  // The simulation has no scheduled events.
+  [WORKERS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   // The simulation has no gateways, so none is ever reported as busy.
   [BUSY_GATEWAY_STATEMENT, respond(() => ({ busy: 0 }))],
   [REQUESTS_STATEMENT, listRequests],
