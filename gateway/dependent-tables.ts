@@ -1,7 +1,7 @@
 import type { Topology } from '../mysql-client/topology/topology.ts';
 import { coalesced } from './coalesced.ts';
+import type { DependentTable } from './decide/accesses.ts';
 import { keyOf } from './decide/programs.ts';
-import type { Feature } from './decide/unlogged-variables.ts';
 import { ConnectionLost } from './errors.ts';
 import { runOn } from './primary.ts';
 import { LIST_DEPENDENT_TABLES } from './procedures/lists.ts';
@@ -10,12 +10,6 @@ const LIST_MS = 30_000;
 const CACHE_MS = 1000;
 /** A slow listing is cached for this multiple of its duration, which bounds the primary's load. */
 const CACHE_FACTOR = 20;
-
-interface DependentTable {
-  readonly schema: string;
-  readonly name: string;
-  readonly feature: Feature;
-}
 
 export interface Dependencies {
   /** The global value of each variable, spelled as in session tracking. */
@@ -29,13 +23,19 @@ export interface Dependencies {
  * binlog does not record.
  */
 export class DependentTables {
-  /** `performance.now()` at the last DDL through this gateway. */
+  /** `performance.now()` at the last DDL that this gateway has run or heard of. */
   invalidatedAt = 0;
   readonly #topology: Topology;
   #cached: (Dependencies & { readonly beganAt: number; readonly expiresAt: number }) | undefined;
 
   constructor(topology: Topology) {
     this.#topology = topology;
+  }
+
+  /** Returns the most recent list if it is young enough, even if DDL has run since. */
+  youngerThan(ageMs: number): Dependencies | undefined {
+    const cached = this.#cached;
+    return cached && performance.now() - cached.beganAt < ageMs ? cached : undefined;
   }
 
   invalidate(): void {

@@ -5,6 +5,7 @@ import type { Row, Session } from '../mysql-client/connections/connections.ts';
 import type { Log } from '../mysql-client/log.ts';
 import { msUntilTick } from '../mysql-client/topology/pace.ts';
 import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
+import { ANNOUNCEMENT_LOCK, listenerLock, type Announcements } from './announcements.ts';
 import type { DetachedSessions } from './detached.ts';
 import { errnoOf, runOn, untilChange, whilePrimary } from './primary.ts';
 import { ACQUIRE_LEASE, REVOKE_LEASE } from './procedures/leases.ts';
@@ -61,6 +62,7 @@ interface Options {
   readonly topology: Topology;
   readonly index: number;
   readonly log: Log;
+  readonly announcements: Announcements;
 }
 
 /**
@@ -162,12 +164,13 @@ export class Lease {
     this.#reconnect = current.abort;
     return await primary.writes.use(current.signal, async (session) => {
       await session.send(`SET wait_timeout = ${SILENT_SECONDS}, lock_wait_timeout = 1`);
+      const onAnnouncer = this.#options.announcements.listenOn(session);
       let missed = new Map<unknown, number>();
       for (let count = 0; ; count += 1) {
         const firstSession = Promise.withResolvers<'session'>();
         const isEmpty = !this.#haveSessions();
         this.#onSession = isEmpty ? firstSession.resolve : undefined;
-        const serving = await this.#heartbeat(session, isEmpty);
+        const serving = await this.#heartbeat(session, isEmpty, onAnnouncer);
         const absent = serving?.filter(({ isAbsent }) => isAbsent === 1) ?? [];
         if (count >= FIRST_HEARTBEATS)
           missed = new Map(absent.map(({ lease }) => [lease, (missed.get(lease) ?? 0) + 1]));
@@ -194,21 +197,28 @@ export class Lease {
    * Renews this gateway's named locks.
    * @returns the rows of {@link SERVING}, or undefined if the lease table is locked
    */
-  async #heartbeat(session: Session, isEmpty: boolean): Promise<readonly Row[] | undefined> {
+  async #heartbeat(
+    session: Session,
+    isEmpty: boolean,
+    onAnnouncer: (announcer: unknown) => void,
+  ): Promise<readonly Row[] | undefined> {
     const locks = [
       hold(ALIVE_LOCK + this.process),
       hold(EMPTY_LOCK + this.process, isEmpty),
       hold(SETTLED_LOCK + this.process, !this.#detached.exist),
       hold(HURRY_LOCK, this.#isHurrying),
+      hold(listenerLock(this.#options.index)),
     ];
     this.#isHurrying = false;
-    const sql = `SELECT ${locks.join()}, IS_FREE_LOCK('${HURRY_LOCK}') AS isCalm; ${SERVING}`;
+    const sql = `SELECT ${locks.join()}, IS_FREE_LOCK('${HURRY_LOCK}') AS isCalm,
+      IS_USED_LOCK('${ANNOUNCEMENT_LOCK}') AS announcer; ${SERVING}`;
     // A lock wait timeout on the lease table must not close the heartbeat connection.
     const { sets } = await session.send(sql).catch((error: unknown) => {
       if (errnoOf(error) !== ERRNO.lockWaitTimeout) throw error;
       return { sets: [] };
     });
     if (sets[0]?.[0]?.['isCalm'] === 0) this.#detached.moveAtOnce();
+    onAnnouncer(sets[0]?.[0]?.['announcer']);
     return sets[1];
   }
 

@@ -6,6 +6,7 @@ import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
 import type { Activity } from './activity.ts';
 import { coalesced } from './coalesced.ts';
 import { Catalog, type Hazard, type Program } from './decide/programs.ts';
+import type { Statement } from './decide/statement.ts';
 import { ConnectionLost } from './errors.ts';
 import type { GatewayMetrics } from './metrics.ts';
 import { runOn } from './primary.ts';
@@ -22,6 +23,7 @@ const PAUSE_FACTOR = 50;
 const QUICK_MS = 50;
 /** The longest wait of a statement for the first listing after a rest. */
 const CATCH_UP_MS = 1000;
+const MAX_SOUGHT_NAMES = 10_000;
 
 interface Options {
   readonly topology: Topology;
@@ -54,7 +56,9 @@ export class StoredPrograms {
   #digest = '';
   #isWatching = false;
   /** Whether a listing was left out because no client was working. */
-  #isStale = false;
+  #isStale = true;
+  /** The unlisted names that statements have called. Most belong to built-in functions. */
+  readonly #sought = new Set<string>();
   #catchingUp: Promise<void> | undefined;
   /** This shard's contribution to the `stateful_databases` gauge. */
   #stateful = 0;
@@ -97,11 +101,35 @@ export class StoredPrograms {
   catchUp(): Promise<void> | undefined {
     if (!this.#isStale) return this.#catchingUp;
     this.#isStale = false;
-    const timeout = sleep(CATCH_UP_MS, undefined, { ref: false });
-    this.#catchingUp = Promise.race([this.refresh(), timeout]).then(() => {
+    this.#catchingUp = this.#refreshInTime().then(() => {
       this.#catchingUp = undefined;
     });
     return this.#catchingUp;
+  }
+
+  /**
+   * Lists the programs again the first time that a statement calls an unlisted name.
+   * @returns a promise if the statement must wait. It never rejects
+   */
+  discover({ routines }: Statement): Promise<void> | undefined {
+    if (routines === undefined) return undefined;
+    const isNew = (name: string): boolean => !this.#sought.has(name) && !this.catalog.has(name);
+    if (!routines.some(isNew)) return undefined;
+    return this.#refreshInTime().then(() => {
+      if (this.#sought.size > MAX_SOUGHT_NAMES) this.#sought.clear();
+      for (const name of routines.filter(isNew)) this.#sought.add(name);
+    });
+  }
+
+  /** Ensures that later statements see a listing that began after this call. Never rejects. */
+  async reload(): Promise<void> {
+    const time = performance.now();
+    if (this.#isWatching && !this.#isStale) await this.refresh();
+    if (this.listedAt < time) this.#isStale = true;
+  }
+
+  #refreshInTime(): Promise<void> {
+    return Promise.race([this.refresh(), sleep(CATCH_UP_MS, undefined, { ref: false })]);
   }
 
   /**

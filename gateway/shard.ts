@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EpochLeases } from '../mysql-client/topology/epoch-leases.ts';
 import { Activity } from './activity.ts';
+import { Announcements } from './announcements.ts';
 import { ReplayBarrier } from './barrier.ts';
 import type { GatewayConfig } from './config.ts';
 import { DependentTables } from './dependent-tables.ts';
@@ -66,7 +67,13 @@ export class Shard {
     const exist = (): boolean => this.#sessions.size > 0;
     const areQuiet = (): boolean => this.#sessions.values().every((session) => session.isQuiet);
     const activity = new Activity(topology, areQuiet);
-    const lease = new Lease(options, detached, exist);
+    const dependentTables = new DependentTables(topology);
+    const programs = new StoredPrograms({ ...options, activity });
+    const announcements = new Announcements(topology, index, () => {
+      dependentTables.invalidate();
+      return programs.reload();
+    });
+    const lease = new Lease({ ...options, announcements }, detached, exist);
     this.context = {
       ...options,
       get holdMs(): number {
@@ -86,8 +93,9 @@ export class Shard {
         },
       ),
       replayOrder: new ReplayOrder(topology, index, () => this.context.barrier.advanced()),
-      dependentTables: new DependentTables(options.topology),
-      programs: new StoredPrograms({ ...options, activity }),
+      dependentTables,
+      programs,
+      announcements,
       flow: new FlowControl({
         ...options,
         shard,

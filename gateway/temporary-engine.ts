@@ -22,6 +22,15 @@ const BEFORE_TABLE: ReadonlySet<string> = new Set(['table', 'exists', '.']);
  * can be a comparison in a query, and must not be rewritten.
  */
 const QUERY: ReadonlySet<string> = new Set(['select', 'with', 'table', 'values', 'order']);
+const BRANCHES: ReadonlySet<string> = new Set([
+  'if',
+  'case',
+  'while',
+  'loop',
+  'repeat',
+  'leave',
+  'return',
+]);
 const WITHOUT_DDL: ReadonlySet<StatementKind> = new Set(['read', 'write', 'batch']);
 /**
  * The size of the largest command that is rewritten. Scanning a larger command would block other
@@ -56,7 +65,11 @@ export function withTemporaryEngine(
   if (WITHOUT_DDL.has(kind) || packet.length > MAX_BYTES) return { packet, tables };
   // Do not replace MEMORY with InnoDB in a command that contains ROLLBACK, because the results
   // could differ. A rollback undoes changes to an InnoDB table, but not to a MEMORY table.
-  if (names.has('rollback') || !/memory|heap/i.test(packet.toString('latin1')))
+  // A handler could catch the resulting error, though, so such a program is refused when it is used.
+  if (
+    (names.has('rollback') && !names.has('handler')) ||
+    !/memory|heap/i.test(packet.toString('latin1'))
+  )
     return { packet, tables };
   const parts: Buffer[] = [];
   let copied = 0;
@@ -71,13 +84,37 @@ export function withTemporaryEngine(
   return { packet: Buffer.concat([...parts, packet.subarray(copied)]), tables };
 }
 
+function tablesIn(
+  { names, body }: AnalyzedProgram,
+  engines: ReadonlySet<string>,
+): readonly string[] {
+  if (names.isDisjointFrom(engines)) return [];
+  const found = enginesIn(Buffer.from(` ${body}`), DEFAULT_DIALECT, engines);
+  return Array.from(found, ({ table }) => table);
+}
+
 /**
  * Lists the temporary tables in a stored program for which the gateway replaced MEMORY with InnoDB.
  */
-export function substitutedIn({ names, body }: AnalyzedProgram): readonly string[] {
-  if (names.isDisjointFrom(SUBSTITUTED)) return [];
-  const found = enginesIn(Buffer.from(` ${body}`), DEFAULT_DIALECT, SUBSTITUTED);
-  return Array.from(found, ({ table }) => table);
+export const substitutedIn = (program: AnalyzedProgram): readonly string[] =>
+  tablesIn(program, SUBSTITUTED);
+
+/** Whether a stored program has a temporary MEMORY table that MySQL refuses to create. */
+export const hasMemoryTable = (program: AnalyzedProgram): boolean =>
+  tablesIn(program, MEMORY).length > 0;
+
+/** Whether a stored program always drops or truncates a table before it uses the table's rows. */
+export function emptiesFirst({ body }: AnalyzedProgram, table: string): boolean {
+  const token = new Tokenizer(Buffer.from(body), DEFAULT_DIALECT);
+  let [verb, previous] = ['', ''];
+  while (token.next() !== 'end') {
+    const word = token.kind === 'string' ? '' : token.name();
+    if (['', ';', ':', 'begin'].includes(previous)) verb = word;
+    if (BRANCHES.has(verb)) return false;
+    if (word === table && verb !== 'create') return verb === 'drop' || verb === 'truncate';
+    previous = word || "'";
+  }
+  return false;
 }
 
 /**

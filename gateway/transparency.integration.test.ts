@@ -182,6 +182,179 @@ test('the gateway allows adding an AUTO_INCREMENT column only if all members wou
     assert.deepEqual(await rows(member, 'SELECT n FROM `cross ed` ORDER BY id'), [[1], [2]]);
 });
 
+/** Waits until all members have the primary's commits, and returns a query's rows on each. */
+async function onEachMember(sql: string) {
+  const executed = await value(await session(), 'SELECT @@gtid_executed');
+  return Promise.all(
+    bed.cluster.members.map(async ({ port }) => {
+      using member = await bed.connect({ port });
+      await member.query('DO WAIT_FOR_EXECUTED_GTID_SET(?)', [executed]);
+      return await rows(member, sql);
+    }),
+  );
+}
+
+/** Creates a keyless table, and leaves open an insert that the replicas will store second. */
+async function withOverlappingInserts(table: string) {
+  const first = await session(
+    `CREATE TABLE ${table} (n INT)`,
+    'BEGIN',
+    `INSERT ${table} VALUES (1)`,
+  );
+  await session(`INSERT ${table} VALUES (2)`);
+  await onEachMember('DO 0');
+  return first;
+}
+
+const DIFFERENT_ORDER = { errno: 1235, message: /would number these rows differently/ };
+
+test('the gateway checks the row order before dynamic SQL or a stored program adds an AUTO_INCREMENT column', async () => {
+  await run(await withOverlappingInserts('crossed'), 'COMMIT');
+  await bed.asRoot('CREATE DATABASE elsewhere; GRANT SELECT ON elsewhere.* TO shop');
+  const column = 'id INT AUTO_INCREMENT PRIMARY KEY';
+  const alter = `ALTER TABLE crossed ADD ${column}`;
+  const open = async (...statements: string[]) =>
+    run(await bed.connect({ multipleStatements: true }), ...statements);
+  const dynamic = 'PREPARE s FROM @sql; EXECUTE s; DEALLOCATE PREPARE s';
+  await open(
+    `CREATE PROCEDURE add_id() BEGIN DO 0; ${alter}; END`,
+    'CREATE PROCEDURE nested() CALL add_id()',
+    `CREATE PROCEDURE runs(text TEXT) BEGIN SET @sql = text; ${dynamic}; END`,
+    `CREATE PROCEDURE extend(name TEXT, spec TEXT) BEGIN
+      SET @sql = CONCAT('ALTER TABLE ', name, ' ADD ', spec); ${dynamic}; END`,
+  );
+  for (const script of [
+    [`PREPARE s FROM '${alter}'`, 'EXECUTE s'],
+    [`SET @text = '${alter}'`, 'PREPARE s FROM @text', "SET @text = ''", 'EXECUTE s'],
+    ["DO GET_LOCK('migration', 0)", `SET @text = '${alter}'`, 'PREPARE s FROM @text', 'EXECUTE s'],
+    [`SET @sql = '${alter}'; ${dynamic}`],
+    ["PREPARE s FROM 'CALL add_id()'", 'EXECUTE s'],
+    ['CALL nested()'],
+    [`CALL runs('${alter}')`],
+    [`CALL extend('crossed', '${column}')`],
+    [`CREATE PROCEDURE once() BEGIN ${alter}; END; CALL once()`],
+    ['USE elsewhere', `USE shop; ${alter}`],
+    [`${alter}, ORDER BY n`],
+  ]) {
+    const connection = await open(...script.slice(0, -1));
+    await assert.rejects(connection.query(script.at(-1) ?? ''), DIFFERENT_ORDER, script.join('; '));
+  }
+  const connection = await session();
+  await assert.rejects(connection.execute('CALL runs(?)', [alter]), DIFFERENT_ORDER);
+  await assert.rejects(
+    connection.query(`CREATE EVENT later ON SCHEDULE AT NOW() + INTERVAL 1 DAY DO ${alter}`),
+    { errno: 1235, message: /An event cannot/ },
+  );
+  await run(
+    connection,
+    "CALL extend('crossed', 'note TEXT')",
+    "CALL runs('ALTER TABLE crossed ORDER BY n')",
+    `CALL extend('crossed', '${column}')`,
+  );
+  for (const numbered of await onEachMember('SELECT id - n FROM crossed'))
+    assert.deepEqual(numbered, [[0], [0]]);
+});
+
+test('the row order check includes inserts that are uncommitted when ALTER TABLE arrives', async () => {
+  const own = await withOverlappingInserts('own_insert');
+  await assert.rejects(own.query('ALTER TABLE own_insert ADD id SERIAL'), DIFFERENT_ORDER);
+
+  const other = await withOverlappingInserts('other_insert');
+  const altered = outcomeOf((await session()).query('ALTER TABLE other_insert ADD id SERIAL'));
+  await waitFor('a lock wait', async () =>
+    (await rows(other, 'SHOW PROCESSLIST')).flat().includes('Waiting for table metadata lock'),
+  );
+  await other.query('COMMIT');
+  assert.equal(await altered, 1235);
+
+  await run(own, 'CREATE TABLE alone (n INT)', 'BEGIN', 'INSERT alone VALUES (1), (2)');
+  await assert.rejects(own.query('ALTER TABLE alone ADD id SERIAL nonsense'), { errno: 1064 });
+  assert.equal(await value(other, 'SELECT COUNT(*) FROM alone'), 0);
+});
+
+test("no session can leave its own div_precision_increment in a member's table cache", async () => {
+  await session(
+    'CREATE TABLE divided (n INT PRIMARY KEY, third DECIMAL(30, 20) AS (n / 3) STORED)',
+    'CREATE TABLE feeder (n INT PRIMARY KEY)',
+    'CREATE TRIGGER feed AFTER INSERT ON feeder FOR EACH ROW INSERT divided (n) VALUES (NEW.n)',
+    'CREATE VIEW over_divided AS SELECT n FROM divided',
+    `CREATE PROCEDURE precise() BEGIN SET div_precision_increment = 20; TABLE divided;
+      SET div_precision_increment = DEFAULT; END`,
+  );
+  await onEachMember('DO 0');
+  const refusal = { errno: 1235, message: /global div_precision_increment/ };
+  const own = 'SET div_precision_increment = 20';
+  const writer = await session(own);
+  for (const connection of [writer, await run(await onReplica(), own)]) {
+    for (const sql of [
+      'SELECT * FROM divided',
+      'TABLE over_divided',
+      'SHOW CREATE TABLE divided',
+      "PREPARE s FROM 'TABLE divided'",
+    ])
+      await assert.rejects(connection.query(sql), refusal, sql);
+    await assert.rejects(connection.prepare('TABLE divided'), refusal);
+    assert.equal(
+      await value(connection, 'SELECT (COUNT(*) + 1) / 3 FROM feeder'),
+      '0.33333333333333333333',
+    );
+  }
+  await run(writer, 'SET div_precision_increment = DEFAULT', "PREPARE early FROM 'TABLE divided'");
+  for (const sql of [
+    'CALL precise()',
+    'SELECT /*+ SET_VAR(div_precision_increment = 20) */ * FROM divided',
+    'CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DISABLE DO CALL precise()',
+  ])
+    await assert.rejects(writer.query(sql), refusal, sql);
+  await assert.rejects(run(writer, own, 'EXECUTE early'), refusal);
+  await run(writer, 'SET div_precision_increment = DEFAULT', 'INSERT feeder VALUES (1)');
+
+  const setInitConnect = (sql: string) =>
+    bed.asRoot(`SET ROLE ALL; SET GLOBAL init_connect = '${sql}'`);
+  await setInitConnect(own);
+  const initialized = await session();
+  await setInitConnect('');
+  await assert.rejects(initialized.query('TABLE divided'), refusal);
+  for (const stored of await onEachMember('SELECT third FROM divided'))
+    assert.deepEqual(stored, [['0.33330000000000000000']]);
+});
+
+test('a temporary MEMORY table is refused where a handler or dynamic SQL could undo its rows unseen', async () => {
+  const table = 'TEMPORARY TABLE m (id INT PRIMARY KEY) ENGINE=MEMORY';
+  const fill = 'INSERT INTO m VALUES (1), (2), (2); SELECT COUNT(*) FROM m';
+  const connection = await session(
+    `CREATE PROCEDURE fills() BEGIN DECLARE CONTINUE HANDLER FOR 1062 BEGIN END;
+      DROP TEMPORARY TABLE IF EXISTS m; CREATE ${table}; ${fill}; DROP TEMPORARY TABLE m; END`,
+    `CREATE PROCEDURE cancels() BEGIN DECLARE EXIT HANDLER FOR SQLEXCEPTION ROLLBACK;
+      CREATE ${table}; END`,
+    `CREATE PROCEDURE adds() BEGIN DECLARE CONTINUE HANDLER FOR 1062 BEGIN END; ${fill}; END`,
+    `CREATE PROCEDURE keeps(wipe BOOL) BEGIN DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
+      CREATE ${table.replace('m', 'IF NOT EXISTS m')}; IF wipe THEN TRUNCATE m; END IF; END`,
+  );
+  const caught = { errno: 1235, message: /a handler catches/ };
+  await assert.rejects(connection.query('CALL fills()'), caught);
+  await assert.rejects(connection.query('CALL cancels()'), caught);
+  await connection.query('CALL keeps(FALSE)');
+  await assert.rejects(connection.query('CALL adds()'), caught);
+  const undone = { errno: 1235, message: /Drop or truncate it/ };
+  await run(connection, "PREPARE s FROM 'ROLLBACK'", 'BEGIN', 'INSERT m VALUES (1)');
+  await assert.rejects(connection.query('EXECUTE s'), undone);
+  await connection.query('ROLLBACK');
+  await assert.rejects(connection.query('CALL keeps(FALSE)'), undone);
+});
+
+test('a function that was just created directly on the primary reads the previous ROW_COUNT()', async () => {
+  const connection = await session(
+    'CREATE TABLE changed (n INT)',
+    'CREATE TABLE counts (n INT)',
+    'INSERT changed VALUES (0), (0), (0)',
+  );
+  const direct = await bed.connect({ port: (await bed.primary()).port });
+  await direct.query('CREATE FUNCTION fresh() RETURNS INT NO SQL RETURN ROW_COUNT()');
+  await run(connection, 'UPDATE changed SET n = 1', 'INSERT counts VALUES (fresh())');
+  assert.equal(await value(connection, 'TABLE counts'), 3);
+});
+
 test('the gateway refuses statements that depend on a session variable that replicas do not receive', async () => {
   await session(
     'CREATE TABLE plain (n INT PRIMARY KEY, share DECIMAL(20, 12) DEFAULT (n / 3))',
@@ -202,12 +375,13 @@ test('the gateway refuses statements that depend on a session variable that repl
         'INSERT INTO checked VALUES (1)',
         'UPDATE shop.indexed SET n = 2',
         'CALL add_checked()',
+        'SELECT n / 3 FROM checked',
         'OPTIMIZE TABLE indexed',
         'ALTER TABLE plain ADD CHECK (n / 3 > 0)',
       ],
       allowed: [
         'INSERT INTO plain (n) VALUES (3 / 3)',
-        'SELECT n / 3 FROM checked',
+        'SELECT n / 3 FROM plain',
         'CREATE TABLE thirds SELECT n / 3 AS third FROM plain',
         'CREATE TEMPORARY TABLE own (n INT, CHECK (n / 3 > 0))',
       ],
@@ -372,7 +546,7 @@ test('the gateway handles a statement with millions of tokens within a 96 MB hea
   assert.equal(await value(connection, `SELECT 1${'/**/ '.repeat(6_000_000)}+ 1 AS n`), 2);
 });
 
-// This test must be the last, because it adds a second gateway.
+// The tests from here on must be the last, because they add a second gateway.
 test('a new gateway admits its first session while another session holds the global read lock', async () => {
   await bed.asRoot('GRANT FLUSH_TABLES ON *.* TO shop');
   const holder = await session('FLUSH TABLES WITH READ LOCK');
@@ -393,4 +567,40 @@ test('a new gateway admits its first session while another session holds the glo
   // delete it.
   await bed.asRoot(`CALL ${WITHDRAW}(1, (SELECT MAX(epoch) - 1 FROM ${EPOCH_TABLE}))`);
   assert.equal(await count(enrolled), 1);
+});
+
+test('a gateway knows a definition as soon as another gateway has confirmed it to its client', async () => {
+  if (bed.gateways.length === 1) await bed.startGateway(1);
+  const [definer, user] = [await bed.connectTo(0), await bed.connectTo(1)];
+  await run(
+    user,
+    'CREATE TABLE f5 (n INT)',
+    'INSERT f5 VALUES (0), (0), (0)',
+    'CREATE TABLE f5log (n INT)',
+  );
+  const logged = async (expression: string) => {
+    await run(
+      user,
+      'DELETE FROM f5log',
+      'UPDATE f5 SET n = n + 1',
+      `INSERT f5log VALUES (${expression})`,
+    );
+    return value(user, 'TABLE f5log');
+  };
+  const define = (body: string) =>
+    run(
+      definer,
+      'DROP FUNCTION IF EXISTS f',
+      `CREATE FUNCTION f() RETURNS INT NO SQL RETURN ${body}`,
+    );
+  await define('7');
+  assert.equal(await logged('f()'), 7);
+  await define('ROW_COUNT()');
+  assert.equal(await logged('f()'), 3);
+  await definer.query('CREATE TRIGGER counts BEFORE INSERT ON f5log FOR EACH ROW SET NEW.n = f()');
+  assert.equal(await logged('0'), 3);
+
+  await run(user, 'SET div_precision_increment = 20', 'TABLE f5');
+  await definer.query('ALTER TABLE f5 ADD third DECIMAL(30, 20) AS (n / 3) STORED');
+  await assert.rejects(user.query('TABLE f5'), { errno: 1235 });
 });

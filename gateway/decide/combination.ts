@@ -65,6 +65,7 @@ function combine(before: Statement, next: Statement, names: ReadonlySet<string>)
     setsLastInsertId: either('setsLastInsertId'),
     assignsVariable: either('assignsVariable'),
     bindsResults: either('bindsResults'),
+    needsAnnouncement: either('needsAnnouncement'),
 
     // `Combination` collects these, because merging them in pairs would take quadratic time.
     names,
@@ -72,11 +73,14 @@ function combine(before: Statement, next: Statement, names: ReadonlySet<string>)
     preparations: undefined,
     overrides: undefined,
     numberedTables: undefined,
+    routines: undefined,
 
     // `describe` derives these from the whole query.
     changesCatalog: undefined,
     dependsOnVersion: undefined,
+    hasDefinition: undefined,
     ifSingle: undefined,
+    isOneDefinition: undefined,
     splitAt: undefined,
 
     // These select handling that applies only to a statement that is sent alone.
@@ -91,7 +95,9 @@ function combine(before: Statement, next: Statement, names: ReadonlySet<string>)
 
 /** Merges the analyses of all statements in a multi-statement query into one `Statement`. */
 export class Combination {
-  hasDefinition = false;
+  /** The number of stored programs and views that the statements define. */
+  definitions = 0;
+  readonly #routines = new Set<string>();
   readonly #names = new Set<string>();
   readonly #variables = new Set<string>();
   readonly #preparations = new Map<string, boolean>();
@@ -103,6 +109,10 @@ export class Combination {
   constructor(first: Statement) {
     this.#all = first;
     this.#collect(first);
+  }
+
+  get hasDefinition(): boolean {
+    return this.definitions > 0;
   }
 
   add(next: Statement): void {
@@ -122,6 +132,7 @@ export class Combination {
       pin,
       variables: this.#variables,
       ...(this.#preparations.size > 0 && { preparations: this.#preparations }),
+      ...(this.#routines.size > 0 && { routines: [...this.#routines] }),
       ...(this.#overrides.size > 0 && { overrides: [...this.#overrides] }),
       ...(this.#numberedTables.length > 0 && { numberedTables: this.#numberedTables }),
     };
@@ -141,12 +152,13 @@ export class Combination {
       defines,
       overrides = [],
     } = statement;
-    this.hasDefinition ||= defines !== undefined;
+    if (defines !== undefined) this.definitions += 1;
     this.#setsMode ||= kind === 'set' && names.has('sql_mode');
     this.#numberedTables.push(...(numberedTables ?? []));
     if (!this.hasDefinition) for (const name of overrides) this.#overrides.add(name);
     if (this.#isFull()) return;
     for (const name of names) this.#names.add(name);
+    if (!this.hasDefinition) for (const name of statement.routines ?? []) this.#routines.add(name);
     for (const name of variables ?? []) this.#variables.add(name);
     // Ignore a DEALLOCATE that follows the start of a stored program's definition. The DEALLOCATE
     // may be part of the program's body, which is only stored and not executed.

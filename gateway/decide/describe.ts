@@ -1,9 +1,9 @@
 import { Tokenizer, type Dialect } from '../../common/sql/tokenizer.ts';
 import { BUILT_INS, LOCK_FUNCTIONS, setOf, TIME_FUNCTIONS } from './built-ins.ts';
 import { Combination } from './combination.ts';
-import { effectsOf } from './effects.ts';
+import { CHECKED_EFFECTS, effectsOf } from './effects.ts';
 import { formOf } from './forms.ts';
-import { Outline } from './outline.ts';
+import { Outline, valueOf } from './outline.ts';
 import { reachOf } from './reach.ts';
 import { UNKNOWN_STATEMENT, type Form, type Statement, type Use } from './statement.ts';
 import { readsTracking } from './tracking-form.ts';
@@ -50,6 +50,19 @@ function overridesOf({ verb, names, hintsDivision }: Outline): Pick<Statement, '
   return { overrides: [...names.intersection(UNLOGGED_VARIABLES)] };
 }
 
+function routinesOf({ verb, head, calls }: Outline): Pick<Statement, 'routines'> {
+  const called = verb === 'call' ? [valueOf(head[head[2] === '.' ? 3 : 1] ?? '')] : [];
+  const functions = calls.difference(BUILT_INS).values();
+  return { routines: [...called, ...functions.map((name) => name.replace(/^\./, ''))] };
+}
+
+/** Whether a table's new definition may have an expression that depends on a session variable. */
+function addsExpression({ verb, head, words, hasSlash }: Outline): boolean {
+  if ((verb !== 'create' && verb !== 'alter') || head[1] === 'temporary') return false;
+  const hasWeek = words.has('extract') && words.has('week');
+  return hasSlash || hasWeek || words.has('aes_encrypt') || words.has('aes_decrypt');
+}
+
 function statementOf(outline: Outline, sql: Buffer): Statement {
   const form = formOf(outline, sql);
   const { verb, names, words, calls, reads, setsLastInsertId } = outline;
@@ -71,6 +84,8 @@ function statementOf(outline: Outline, sql: Buffer): Statement {
     ...(form.kind !== 'ddl' && !WITH_ACCOUNTS.has(verb) && { variables: userVariables }),
     ...(readsTracking(outline) && { readsTracking: true }),
     ...overridesOf(outline),
+    ...(callsRoutine && (form.kind !== 'other' || verb === 'call') && routinesOf(outline)),
+    ...(addsExpression(outline) && { needsAnnouncement: true }),
     leavesState: form.leavesState === true || assignsVariable || usesNamedLock,
     assignsVariable,
     usesNamedLock,
@@ -97,12 +112,17 @@ function statementOf(outline: Outline, sql: Buffer): Statement {
  */
 function withDefinition(statement: Statement, sql: Buffer): Statement {
   if (sql.length > MAX_DEFINITION_BYTES)
-    return { ...statement, changesCatalog: true, pin: UNKNOWN_STATEMENT };
+    return { ...statement, hasDefinition: true, changesCatalog: true, pin: UNKNOWN_STATEMENT };
   const { defines } = statement;
   const { effects, names } = effectsOf(sql.toString('latin1'), defines === 'view');
   return {
     ...statement,
     uses: effects.has('lastInsertId') ? [...statement.uses, 'lastInsertId'] : statement.uses,
+    hasDefinition: true,
+    needsAnnouncement:
+      statement.needsAnnouncement === true ||
+      CHECKED_EFFECTS.some((effect) => effects.has(effect)) ||
+      (effects.has('temporary') && (names.has('memory') || names.has('heap'))),
     changesCatalog:
       names.has('rollback') || effects.values().some((effect) => effect !== 'inserts'),
     leavesState: defines === undefined,
@@ -148,16 +168,22 @@ export function* describe(sql: Buffer, dialect: Dialect): Generator<void, Statem
   const mayNeedGateway = first.listing !== undefined || first.kind === 'rollback';
   let splitAt = mayNeedGateway || isServedSeparately(first) ? tokens.end : undefined;
   let combination: Combination | undefined;
+  let lastVerb = '';
   while (tokens.end < length) {
     const start = tokens.end;
-    const next = statementOf(yield* nextOutline(tokens), sql);
+    const outline = yield* nextOutline(tokens);
+    const next = statementOf(outline, sql);
+    lastVerb = outline.verb || lastVerb;
     (combination ??= new Combination(first)).add(next);
     if (isServedSeparately(next) && !combination.hasDefinition) splitAt ??= start;
   }
   let all = combination?.whole(sql) ?? first;
   const hasDefinition = combination?.hasDefinition ?? first.defines !== undefined;
-  if (first.defines !== undefined && all !== first)
-    all = { ...all, ifSingle: withDefinition(first, sql) };
+  if (first.defines !== undefined && all !== first) {
+    // Only the body of a stored program can have a statement that begins with END.
+    const isOneDefinition = combination?.definitions === 1 && lastVerb === 'end';
+    all = { ...all, ifSingle: withDefinition(first, sql), isOneDefinition };
+  }
   if (splitAt !== undefined && all !== first) all = { ...all, splitAt };
   if (tokens.dependsOnVersion) all = { ...all, dependsOnVersion: true };
   return hasDefinition ? withDefinition(all, sql) : all;

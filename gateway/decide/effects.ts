@@ -1,6 +1,7 @@
 import { DEFAULT_DIALECT, Tokenizer } from '../../common/sql/tokenizer.ts';
 import { LOCK_FUNCTIONS, TIME_FUNCTIONS } from './built-ins.ts';
 import { isUserVariable, textOf, valueOf } from './outline.ts';
+import { UNLOGGED_VARIABLES } from './unlogged-variables.ts';
 
 /**
  * An effect of a stored program that neither the calling statement nor session tracking shows.
@@ -11,6 +12,9 @@ import { isUserVariable, textOf, valueOf } from './outline.ts';
  * - `savepoint`: sets a savepoint.
  * - `time`: reads the current time.
  * - `inserts`: may generate an AUTO_INCREMENT value.
+ * - `catches`: has a handler that can catch the error of a write.
+ * - `overrides`: may set a variable that the binlog does not record.
+ * - `alters`: has an ALTER statement, perhaps in a string.
  * - Each of {@link RESULTS}: reads that result of an earlier statement.
  */
 export type Effect =
@@ -20,9 +24,15 @@ export type Effect =
   | 'savepoint'
   | 'time'
   | 'inserts'
+  | 'catches'
+  | 'overrides'
+  | 'alters'
   | (typeof RESULTS)[number];
 
 export const RESULTS = ['rowCount', 'foundRows', 'lastInsertId', 'connectionId'] as const;
+
+/** The effects for which a gateway must act before a statement, or its result may be wrong. */
+export const CHECKED_EFFECTS: readonly Effect[] = ['rowCount', 'overrides', 'alters'];
 
 export interface Body {
   readonly effects: Set<Effect>;
@@ -58,9 +68,25 @@ function leavesState(tokens: readonly string[]): boolean {
   });
 }
 
+/** Whether a handler's conditions, which begin at `index`, are only NOT FOUND and SQLWARNING. */
+function isWithoutErrors(tokens: readonly string[], index: number): boolean {
+  const isNotFound = tokens[index] === 'not' && tokens[index + 1] === 'found';
+  if (!isNotFound && tokens[index] !== 'sqlwarning') return false;
+  const next = index + (isNotFound ? 2 : 1);
+  return tokens[next] !== ',' || isWithoutErrors(tokens, next + 1);
+}
+
 function effectAt(tokens: readonly string[], index: number, isView: boolean): Effect | undefined {
   const isCall = tokens[index + 1] === '(';
-  switch (valueOf(tokens[index] ?? '')) {
+  const name = valueOf(tokens[index] ?? '');
+  if (UNLOGGED_VARIABLES.has(name)) return 'overrides';
+  switch (name) {
+    case 'alter':
+      return 'alters';
+    case 'handler':
+      return tokens[index + 1] === 'for' && !isWithoutErrors(tokens, index + 2)
+        ? 'catches'
+        : undefined;
     case 'insert':
     case 'replace':
       return isCall ? undefined : 'inserts';

@@ -1,5 +1,6 @@
 import { setOf } from './built-ins.ts';
 import { isUserVariable, valueOf, type Outline } from './outline.ts';
+import { sortsByHash } from './row-hash.ts';
 import { setForm } from './set-form.ts';
 import { UNKNOWN_STATEMENT, type Form, type Insertion, type Use } from './statement.ts';
 
@@ -67,7 +68,8 @@ function alterTableForm(outline: Outline, sql: Buffer): Form {
   const has = (...words: readonly string[]): boolean =>
     words.some((word) => outline.words.has(word));
   if (has('analyze', 'check', 'optimize', 'repair') && has('partition')) return OTHER;
-  if (!has('auto_increment', 'serial') || !has('add', 'modify', 'change') || has('order'))
+  const isSorted = sortsByHash((word) => outline.names.has(word));
+  if (!has('auto_increment', 'serial') || !has('add', 'modify', 'change') || isSorted)
     return { kind: 'ddl' };
   const tokens = outline.head[3] === '.' ? [2, 3, 4] : [2];
   return {

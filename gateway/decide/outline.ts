@@ -93,6 +93,7 @@ export class Outline {
   insert: InsertHead | undefined;
   /** The keyword TABLE occurs twice, as in `CREATE TABLE a AS TABLE b`. */
   hasSecondTable = false;
+  hasSlash = false;
   /** Whether a LIMIT clause has two arguments. */
   hasOffset = false;
   /** Whether the statement has an invalid token or too many names. */
@@ -198,6 +199,7 @@ export class Outline {
   #addSymbol(symbol: string): void {
     if (symbol === ':=') this.assignsUserVariable ||= isUserVariable(this.#previous);
     if (symbol === ')') this.#depth -= 1;
+    if (symbol === '/') this.hasSlash = true;
     if (symbol !== '(') return;
     this.#depth += 1;
     if (this.#name === undefined || this.insert?.isAfterTable === true) return;

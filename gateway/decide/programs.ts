@@ -87,6 +87,7 @@ export class Catalog {
   /** The combined effects of all programs. */
   readonly #effects: ReadonlySet<Effect>;
   readonly #byHandle: ReadonlyMap<string, readonly AnalyzedProgram[]>;
+  readonly #callees: ReadonlyMap<AnalyzedProgram, readonly AnalyzedProgram[]>;
   /**
    * Caches which stored programs a statement names. The key is the Set object that holds the
    * statement's identifiers. All executions of a prepared statement share one Set, as do queries
@@ -105,10 +106,16 @@ export class Catalog {
       return { ...program, names: body.names, effects };
     });
     this.#byHandle = Map.groupBy(all, ({ handle }) => keyOf(handle));
+    this.#callees = new Map(all.map((caller) => [caller, this.#findCallees(caller)]));
     this.#propagate(all);
     this.hazards = all.flatMap(hazardOf);
     this.#effects = new Set(all.flatMap(({ effects }) => [...effects.keys()]));
     this.results = RESULTS.filter((result) => this.#effects.has(result));
+  }
+
+  /** Whether any schema has a stored program that statements invoke by this name. */
+  has(name: string): boolean {
+    return this.#byHandle.has(keyOf(name));
   }
 
   /** Whether a statement may run a stored program that has the given effect. */
@@ -139,10 +146,16 @@ export class Catalog {
    * Returns the stored programs that a statement may run, directly or through other programs.
    * @param names the identifiers in the statement
    */
-  reachedBy(names: ReadonlySet<string>, defaultSchema: string): readonly AnalyzedProgram[] {
-    const reached = new Set(this.namedBy(names, defaultSchema));
+  reachedBy(
+    names: ReadonlySet<string>,
+    defaultSchema: string,
+    withTriggers = true,
+  ): readonly AnalyzedProgram[] {
+    const runs = ({ kind }: Program): boolean => withTriggers || kind !== 'trigger';
+    const reached = new Set(this.namedBy(names, defaultSchema).filter(runs));
     // Programs added to `reached` are visited too, so the loop follows indirect calls.
-    for (const caller of reached) for (const callee of this.#calleesOf(caller)) reached.add(callee);
+    for (const caller of reached)
+      for (const callee of this.#calleesOf(caller).filter(runs)) reached.add(callee);
     return [...reached];
   }
 
@@ -168,6 +181,10 @@ export class Catalog {
   }
 
   #calleesOf(caller: AnalyzedProgram): readonly AnalyzedProgram[] {
+    return this.#callees.get(caller) ?? [];
+  }
+
+  #findCallees(caller: AnalyzedProgram): readonly AnalyzedProgram[] {
     return [...caller.names, '?']
       .flatMap((name) => this.#byHandle.get(name) ?? [])
       .filter(({ schema }) => schema === caller.schema || mentions(caller, schema))

@@ -110,9 +110,8 @@ export interface Form {
   /** The statement is `COMMIT RELEASE` or `ROLLBACK RELEASE`, which also closes the connection. */
   readonly releases?: boolean;
   /**
-   * The tables to which the statement might add an AUTO_INCREMENT column without an ORDER BY
-   * clause. The order in which MySQL then numbers the existing rows is unspecified. The table names
-   * are spelled as in the SQL.
+   * The tables to which the statement might add an AUTO_INCREMENT column, and so number the
+   * existing rows in storage order. The table names are spelled as in the SQL.
    */
   readonly numberedTables?: readonly Buffer[];
   readonly insertion?: Insertion;
@@ -183,6 +182,14 @@ export interface Statement extends Form {
    * of stored programs before that program is used.
    */
   readonly changesCatalog?: boolean;
+  /** The query defines a stored program or a view, perhaps among other statements. */
+  readonly hasDefinition?: boolean;
+  /** The query's semicolons are certain to be inside the body of one stored program. */
+  readonly isOneDefinition?: boolean;
+  /** The query defines something that all gateways must know before a statement uses it. */
+  readonly needsAnnouncement?: boolean;
+  /** The names of the routines that the statement may call directly. */
+  readonly routines?: readonly string[];
   /**
    * The byte offset at which to split a multi-statement query. Set if the gateway must handle one
    * of the statements itself, such as a `KILL`.

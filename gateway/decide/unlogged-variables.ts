@@ -1,4 +1,4 @@
-import { Tokenizer, type Dialect } from '../../common/sql/tokenizer.ts';
+import { DEFAULT_DIALECT, Tokenizer, type Dialect } from '../../common/sql/tokenizer.ts';
 import { objectOf } from './forms.ts';
 import { Outline, textOf, valueOf } from './outline.ts';
 
@@ -21,28 +21,30 @@ export interface Exposure {
   /** The features that the statement may evaluate, if a table that it names has them. */
   readonly evaluates: readonly Feature[];
   readonly names: ReadonlySet<string>;
-  /** Whether the statement may run stored programs, including triggers. */
-  readonly runsPrograms: boolean;
 }
 
+/**
+ * MySQL resolves a table's expressions when a statement opens it. The cached table keeps that
+ * session's precision of division, and uses it for later writes by any session.
+ */
+export const OPENED: readonly Feature[] = ['division'];
 /** A write evaluates expressions, but uses the stopwords with which the index was built. */
-export const EXPRESSIONS: readonly Feature[] = ['week', 'division', 'aes'];
-const ALL: readonly Feature[] = [...EXPRESSIONS, 'fulltext'];
+export const EXPRESSIONS: readonly Feature[] = [...OPENED, 'week', 'aes'];
+export const ALL_FEATURES: readonly Feature[] = [...EXPRESSIONS, 'fulltext'];
 const WRITES = new Set(['insert', 'replace', 'update', 'delete', 'load']);
 
 function exposureOf(outline: Outline, found: readonly Feature[]): Exposure {
   const { verb, names, head } = outline;
-  const none = { defines: [], evaluates: [], names, runsPrograms: false };
-  if (verb === 'optimize') return { ...none, evaluates: ALL };
-  if (verb === 'truncate') return { ...none, evaluates: ['fulltext'] };
-  if (WRITES.has(verb)) return { ...none, evaluates: EXPRESSIONS, runsPrograms: true };
-  if (verb !== 'create' && verb !== 'alter')
-    return { ...none, runsPrograms: ['call', 'select', 'do', 'set'].includes(verb) };
+  const opens = { defines: [], evaluates: OPENED, names };
+  if (verb === 'optimize') return { ...opens, evaluates: ALL_FEATURES };
+  if (verb === 'truncate') return { ...opens, evaluates: [...OPENED, 'fulltext'] };
+  if (WRITES.has(verb)) return { ...opens, evaluates: EXPRESSIONS };
+  if (verb !== 'create' && verb !== 'alter') return opens;
   const object = objectOf(outline);
-  if (object === 'view') return { ...none, defines: found };
-  if (object !== 'table' && object !== 'index') return none;
+  if (object === 'view') return { ...opens, defines: found };
+  if (object !== 'table' && object !== 'index') return opens;
   const isNew = verb === 'create' && object === 'table' && !head.includes('like');
-  return { ...none, defines: found, evaluates: isNew ? [] : ALL };
+  return { ...opens, defines: found, evaluates: isNew ? OPENED : ALL_FEATURES };
 }
 
 /** Reads up to the next semicolon. */
@@ -82,3 +84,9 @@ export function* exposuresOf(sql: Buffer, dialect: Dialect): Generator<Exposure>
   do yield nextExposure(tokens);
   while (tokens.kind !== 'end');
 }
+
+/** Analyzes each DDL statement in a program's body or in dynamic SQL, including inside strings. */
+export const ddlExposuresIn = (text: string): readonly Exposure[] =>
+  text
+    .split(/(?=\b(?:alter|create|optimize|truncate)\s)/i)
+    .map((part) => nextExposure(new Tokenizer(Buffer.from(part, 'latin1'), DEFAULT_DIALECT)));

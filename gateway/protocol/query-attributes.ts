@@ -15,7 +15,7 @@ export const PARAMETERS_OFFSET = 10;
 const HAS_COUNT = 8;
 
 /** The size of each fixed-size value, by type code. Values of other types have a length prefix. */
-const FIXED_BYTES: Readonly<Record<number, number>> = {
+export const FIXED_BYTES: Readonly<Record<number, number>> = {
   1: 1,
   2: 2,
   3: 4,

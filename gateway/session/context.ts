@@ -2,6 +2,7 @@ import type { Member } from '../../mysql-client/connections/connections.ts';
 import type { Log } from '../../mysql-client/log.ts';
 import type { Topology } from '../../mysql-client/topology/topology.ts';
 import type { Activity } from '../activity.ts';
+import type { Announcements } from '../announcements.ts';
 import type { ReplayBarrier } from '../barrier.ts';
 import type { DependentTables } from '../dependent-tables.ts';
 import type { DetachedSessions } from '../detached.ts';
@@ -47,6 +48,7 @@ export interface Context {
   readonly replayOrder: ReplayOrder;
   readonly programs: StoredPrograms;
   readonly dependentTables: DependentTables;
+  readonly announcements: Announcements;
   readonly switchover: SwitchoverDrain;
   readonly flow: FlowControl;
   readonly warmer: Warmer;

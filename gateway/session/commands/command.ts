@@ -28,6 +28,9 @@ export interface Command {
   readonly longData?: readonly Buffer[];
 }
 
+/** The text of a command's statement. */
+export const sqlOf = (command: Command): Buffer => (command.prepared ?? command).packet.subarray(1);
+
 /**
  * Builds a SIGNAL statement that makes MySQL raise an error on the gateway's behalf. If the gateway
  * sent the error itself, the client's next `SHOW WARNINGS` or `ROW_COUNT()` would not reflect the

@@ -25,11 +25,10 @@ import { withPlaceholderEngine } from '../../view-placeholder.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 import { MemoryTables } from '../state/memory-tables.ts';
 import { withoutTracking } from '../state/tracking-variables.ts';
-import { refusalToNumber } from '../transaction/row-order.ts';
-import { refusalForVariables } from '../transaction/unlogged-variables.ts';
-import { signal, type Command } from './command.ts';
+import { signal } from './command.ts';
 import { killSession, killThread } from './kill.ts';
 import { Prepared } from './prepared.ts';
+import { Review } from './review.ts';
 
 /**
  * The size of the largest multi-statement query that the gateway splits. A query is split if it
@@ -69,9 +68,11 @@ async function describeInTurns(sql: Buffer, dialect: Dialect): Promise<Statement
   }
 }
 
-const mayDefineTable = ({ kind, names, numberedTables }: Statement): boolean =>
-  kind === 'ddl' ||
-  (kind === 'other' && (numberedTables !== undefined || names.has('create') || names.has('table')));
+/** Describes COM_FIELD_LIST as a query of its table. */
+function listingColumns(packet: Buffer): Statement {
+  const [table = ''] = packet.toString('latin1', 1).toLowerCase().split('\0');
+  return { ...plainStatement('read'), isQuery: true, names: new Set([table]) };
+}
 
 /** Dispatches a client's commands by type. An instance lasts until the connection is reset. */
 export class Commands {
@@ -87,6 +88,7 @@ export class Commands {
   readonly #client: Wire;
   readonly #prepared = new Map<number, Prepared>();
   readonly #memoryTables: MemoryTables;
+  readonly #review: Review;
   readonly #hasAttributes: boolean;
   #lastId = 0;
 
@@ -95,6 +97,7 @@ export class Commands {
     this.coordinator = coordinator;
     this.#client = client;
     this.#memoryTables = new MemoryTables(coordinator);
+    this.#review = new Review(coordinator, this.#memoryTables);
     this.replication = new Replication(coordinator, client, (packet) => this.#query(packet));
   }
 
@@ -149,8 +152,9 @@ export class Commands {
         return this.coordinator.serve({ packet, statement: USE });
       case COM.setOption:
         return this.#setOption(packet);
-      case COM.ping:
       case COM.fieldList:
+        return this.#review.open({ packet }, listingColumns(packet));
+      case COM.ping:
       case COM.statistics:
         return this.coordinator.serve({ packet });
       case REPLICATION.registerReplica:
@@ -209,7 +213,7 @@ export class Commands {
     if (this.#isRefused(statement)) return this.coordinator.serve(READ_PORT);
     if (kill?.id !== undefined) return killThread(coordinator, { packet, statement }, kill.id);
     if (statement.releases === true) return this.#release(statement);
-    return this.#run({ packet: this.#forMember(packet, statement), statement });
+    return this.#review.serve({ packet: this.#forMember(packet, statement), statement });
   }
 
   /**
@@ -222,33 +226,6 @@ export class Commands {
       statement,
     });
     this.isReleased = packets.firstByte === HEADER.ok;
-    return packets;
-  }
-
-  #hasOwnValues({ overrides }: Statement): boolean {
-    return (
-      overrides !== undefined || this.coordinator.recorder.state.snapshot.settings.unlogged.size > 0
-    );
-  }
-
-  #run(command: Command): Promise<Packets> {
-    const { statement } = command;
-    return statement !== undefined && (mayDefineTable(statement) || this.#hasOwnValues(statement))
-      ? this.#runIfReplicable(command, statement)
-      : this.#memoryTables.serve(command);
-  }
-
-  /** Runs a statement, or refuses it if it could have another result on the replicas. */
-  async #runIfReplicable(command: Command, statement: Statement): Promise<Packets> {
-    const { coordinator } = this;
-    const sql = (command.prepared ?? command).packet.subarray(1);
-    let refusal;
-    if (this.#hasOwnValues(statement))
-      refusal = await refusalForVariables(coordinator, statement, sql);
-    for (const table of statement.numberedTables ?? [])
-      refusal ??= await refusalToNumber(coordinator, table);
-    const packets = await this.#memoryTables.serve(refusal ?? command);
-    if (mayDefineTable(statement)) coordinator.connector.context.dependentTables.invalidate();
     return packets;
   }
 
@@ -267,7 +244,7 @@ export class Commands {
     if (this.#isRefused(statement)) return this.coordinator.serve(READ_PORT);
     const packet = this.#forMember(sent, statement);
     const parsing = this.coordinator.recorder.state.parsingOf(statement);
-    const packets = await this.coordinator.serve({ packet, preparing: statement });
+    const packets = await this.#review.open({ packet, preparing: statement }, statement);
     const [header] = packets.payloads();
     if (header?.[0] !== HEADER.ok) return packets;
     const { link } = this.coordinator;
@@ -306,7 +283,7 @@ export class Commands {
     const packet = this.#hasAttributes
       ? executionWithoutAttributes(sent, prepared.parameters)
       : sent;
-    return this.#run(packet === undefined ? TOO_FEW_VALUES : prepared.execution(packet));
+    return this.#review.serve(packet === undefined ? TOO_FEW_VALUES : prepared.execution(packet));
   }
 
   #fetch(packet: Buffer, prepared: Prepared, id: number): Promise<Packets> {

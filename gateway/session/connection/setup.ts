@@ -3,6 +3,7 @@ import { PROCESS_MARK, USERS } from '../../../common/names.ts';
 import type { Primary } from '../../../mysql-client/topology/topology.ts';
 import type { Account, Backend } from '../../backend.ts';
 import type { Source } from '../../decide/commits.ts';
+import { UNLOGGED_VARIABLES } from '../../decide/unlogged-variables.ts';
 import { ConnectionLost, ServerError } from '../../errors.ts';
 import { accessDenied } from '../../login/authenticator.ts';
 import { SESSION_MARK, TAG_MARK } from '../../procedures/marks.ts';
@@ -14,8 +15,13 @@ import type { Context } from '../context.ts';
 import { TRACK_ALL, TRACKING_SQL, TrackingVariables } from '../state/tracking-variables.ts';
 
 const TRACK = `${TRACK_ALL}, completion_type = NO_CHAIN`;
+/** The names of the variables to which `init_connect` has given a value that replicas lack. */
+const OWN_VALUES = `IF(@@init_connect = '', '', CONCAT_WS(',', ${Array.from(
+  UNLOGGED_VARIABLES.keys(),
+  (name) => `IF(@@${name} <=> @@global.${name}, NULL, '${name}')`,
+).join()}))`;
 const FACTS = `CURRENT_USER(), @@server_uuid, @@max_allowed_packet, @@autocommit, @@sql_mode,
-  @@transaction_isolation, @@wait_timeout, ${TRACKING_SQL}`;
+  @@transaction_isolation, @@wait_timeout, ${TRACKING_SQL}, ${OWN_VALUES}`;
 /**
  * Toggles autocommit so that MySQL sends the correct autocommit status flag. In a new session, the
  * flag is on until the variable first changes, even if autocommit is globally off.
@@ -54,6 +60,8 @@ export interface InitialState extends Source {
   readonly isolation: string;
   /** The initial `session_track_*` values, which the gateway has replaced with its own. */
   readonly tracking?: TrackingVariables;
+  /** Those of the {@link UNLOGGED_VARIABLES} that differ from their global values. */
+  readonly ownValues?: readonly string[];
   /** Whether the account's password has expired. Such a session gets no GTID tag. */
   readonly isPasswordExpired: boolean;
 }
@@ -178,6 +186,7 @@ export class ConnectionSetup {
       isolation = '',
       waitTimeout,
       tracking = '',
+      ownValues = '',
     ] = responses.slice(1, 2).flatMap(firstRow);
     if (INTERNAL_ACCOUNTS.has(user)) this.refuse(HAS_HOSTS);
     const last = autocommit === '0' ? await backend.query(CLEAR_AUTOCOMMIT_FLAG) : responses.at(-1);
@@ -194,6 +203,7 @@ export class ConnectionSetup {
       sqlMode,
       isolation,
       tracking: TrackingVariables.parse(tracking),
+      ownValues: ownValues.match(/\w+/g) ?? [],
       isPasswordExpired: false,
     };
   }

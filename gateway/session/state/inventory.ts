@@ -67,6 +67,10 @@ export function userVariable(name: string, reading: Reading): UserVariable | und
   return { type, assignment: values.map((value) => `@\`${name}\` = ${value}`).join(', ') };
 }
 
+/** The bytes of a string variable as latin1 text. Empty for any other type. */
+export const textOfVariable = ({ assignment }: UserVariable): string =>
+  Buffer.from(/ = _\w+ X'(\w*)'/.exec(assignment)?.[1] ?? '', 'hex').toString('latin1');
+
 /** The statements that restore the roles and user variables of an inventory. */
 export const restorationOf = ({ variables, role }: Inventory): readonly string[] => [
   ...(role === undefined ? [] : [`SET ROLE ${role}`]),

@@ -1,9 +1,15 @@
 import type { Dialect } from '../../../common/sql/tokenizer.ts';
+import { onlyDefines, type HiddenSql } from '../../decide/hidden-sql.ts';
 import type { AnalyzedProgram } from '../../decide/programs.ts';
 import type { Statement } from '../../decide/statement.ts';
 import { COM, ERRNO, HEADER } from '../../protocol/constants.ts';
 import type { Packets } from '../../protocol/packets.ts';
-import { substitutedIn, withTemporaryEngine } from '../../temporary-engine.ts';
+import {
+  emptiesFirst,
+  hasMemoryTable,
+  substitutedIn,
+  withTemporaryEngine,
+} from '../../temporary-engine.ts';
 import { signal, type Command } from '../commands/command.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 
@@ -12,6 +18,11 @@ const ROLLED_BACK = signal(
   ERRNO.notSupported,
   '42000',
   'This temporary MEMORY table is InnoDB here, so errors and rollbacks undo changes. Drop or truncate it, or declare it as InnoDB',
+);
+const CAUGHT = signal(
+  ERRNO.notSupported,
+  '42000',
+  'Temporary MEMORY tables are InnoDB here, so an error that a handler catches would undo changes. Declare the table as InnoDB',
 );
 
 /**
@@ -30,7 +41,7 @@ type Condition = 'committed' | 'written' | 'undone';
 export class MemoryTables {
   readonly #coordinator: RecoveryCoordinator;
   readonly #tables = new Map<string, Condition>();
-  readonly #createdBy = new WeakMap<Statement, readonly string[]>();
+  readonly #createdBy = new WeakMap<Statement['names'], readonly string[]>();
 
   constructor(coordinator: RecoveryCoordinator) {
     this.#coordinator = coordinator;
@@ -44,38 +55,45 @@ export class MemoryTables {
     if (this.#tables.size >= MAX_TABLES) return sent;
     const { packet, tables } = withTemporaryEngine(sent, statement, dialect);
     if (tables.length > 0 && (statement.ifSingle ?? statement).defines === undefined)
-      this.#createdBy.set(statement, tables);
+      this.#createdBy.set(statement.names, tables);
     return packet;
   }
 
   /**
    * Runs a client's command through {@link RecoveryCoordinator.serve}, and tracks the command's
    * effect on tables that were declared as MEMORY.
+   * @param hidden the command's hidden SQL, if it may have dynamic SQL or define a program
    */
-  serve(command: Command): Promise<Packets> {
+  serve(command: Command, hidden?: HiddenSql): Promise<Packets> {
     const { statement } = command;
     const { connector, recorder } = this.#coordinator;
     const isTracked =
       statement !== undefined &&
       (this.#tables.size > 0 ||
-        this.#createdBy.has(statement) ||
-        connector.context.programs.catalog.may('temporary', statement, recorder.state.schema));
-    return isTracked ? this.#tracked(command, statement) : this.#coordinator.serve(command);
+        this.#createdBy.has(statement.names) ||
+        (hidden?.programs.some(({ effects }) => effects.has('temporary')) ??
+          connector.context.programs.catalog.may('temporary', statement, recorder.state.schema)));
+    return isTracked ? this.#tracked(command, statement, hidden) : this.#coordinator.serve(command);
   }
 
-  async #tracked(command: Command, statement: Statement): Promise<Packets> {
+  async #tracked(command: Command, statement: Statement, hidden?: HiddenSql): Promise<Packets> {
+    if (onlyDefines(statement)) return this.#coordinator.serve(command);
     const tables = this.#tables;
     const { kind } = statement;
-    const programs = this.#programsOf(statement);
+    const programs = kind === 'ddl' ? [] : (hidden?.programs ?? this.#programsOf(statement));
     const mentions = (name: string): boolean =>
-      [statement, ...programs].some(({ names }) => names.has(name));
+      [statement, ...programs, ...(hidden ? [hidden] : [])].some(({ names }) => names.has(name));
     this.#addTables(statement, programs);
     const used = [...tables.keys()].filter((name) => mentions(name) || mentions('execute'));
     const verb = emptyingVerb(command.packet, statement);
     const isUndone = (name: string): boolean =>
       tables.get(name) === 'undone' || mentions('rollback') || mentions('rename');
+    // The gateway does not see an error that a handler catches.
+    const catches = programs.some(({ effects }) => effects.has('catches'));
+    if (catches && verb === undefined && (used.length > 0 || programs.some(hasMemoryTable)))
+      return this.#refuse(CAUGHT);
     if (verb === undefined && kind !== 'rollback' && used.some(isUndone))
-      return this.#coordinator.serve(ROLLED_BACK);
+      return this.#refuse(ROLLED_BACK);
 
     const packets = await this.#coordinator.serve(command);
     const last = packets.payloads().at(-1);
@@ -93,21 +111,24 @@ export class MemoryTables {
     return packets;
   }
 
-  #programsOf({ kind, names }: Statement): readonly AnalyzedProgram[] {
+  #refuse(refusal: Command): Promise<Packets> {
+    if (this.#coordinator.recorder.state.pin === undefined) this.#tables.clear();
+    return this.#coordinator.serve(refusal);
+  }
+
+  #programsOf({ names }: Statement): readonly AnalyzedProgram[] {
     const { connector, recorder } = this.#coordinator;
     const { catalog } = connector.context.programs;
-    return kind === 'ddl' ? [] : catalog.reachedBy(names, recorder.state.schema.toString());
+    return catalog.reachedBy(names, recorder.state.schema.toString());
   }
 
   #addTables(statement: Statement, programs: readonly AnalyzedProgram[]): void {
     const tables = this.#tables;
-    for (const name of this.#createdBy.get(statement) ?? [])
+    for (const name of this.#createdBy.get(statement.names) ?? [])
       tables.set(name, tables.get(name) ?? 'committed');
-    for (const program of programs) {
-      const startsAfresh = program.names.has('drop') || program.names.has('truncate');
+    for (const program of programs)
       for (const name of substitutedIn(program))
-        if (startsAfresh || !tables.has(name)) tables.set(name, 'committed');
-    }
+        if (!tables.has(name) || emptiesFirst(program, name)) tables.set(name, 'committed');
   }
 
   /** Records the end of a transaction, or a rollback to a savepoint. */

@@ -53,7 +53,7 @@ export class SessionState {
    * A failover has reset `LAST_INSERT_ID()` to 0, and no statement is known to have set it since.
    */
   isLastInsertIdLost = false;
-  snapshot: Snapshot = { settings: new Settings(), inventory: EMPTY_INVENTORY };
+  snapshot: Snapshot;
   readonly tracking: Tracking;
   handles = NO_HANDLES;
   /**
@@ -85,6 +85,8 @@ export class SessionState {
    */
   constructor(schema: Buffer, collation: number, entry: InitialState, choices: number) {
     this.tracking = new Tracking(this, (choices & CAPABILITY.sessionTrack) !== 0, entry.tracking);
+    const unlogged = new Map(entry.ownValues?.map((name) => [name, 'set by init_connect']));
+    this.snapshot = { settings: new Settings(new Map(), unlogged), inventory: EMPTY_INVENTORY };
     this.status = entry.status;
     this.waitTimeoutSeconds = entry.waitTimeoutSeconds;
     this.#sqlMode = entry.sqlMode;

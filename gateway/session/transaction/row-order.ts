@@ -2,11 +2,13 @@ import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../../../mysql-client/connections/connections.ts';
 import type { Backend } from '../../backend.ts';
+import type { Numbering } from '../../decide/numbering.ts';
+import { plainStatement } from '../../decide/statement.ts';
 import { ConnectionLost, ServerError } from '../../errors.ts';
 import { COM, ERRNO, HEADER } from '../../protocol/constants.ts';
-import { frame, join } from '../../protocol/packets.ts';
+import { Fields, frame, join, queryPacket, type Packets } from '../../protocol/packets.ts';
 import { firstRow, readResponse } from '../../protocol/response.ts';
-import { signal, type Command } from '../commands/command.ts';
+import { signal, sqlOf, type Command } from '../commands/command.ts';
 import { isTransient } from '../connection/connector.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 
@@ -19,6 +21,7 @@ import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 const SCAN_MS = 600_000;
 const WAIT_S = 10;
 const RETRY_MS = 250;
+const QUEUE_POLL_MS = 20;
 /** The number of replicas: a cluster has three members, one of which is the primary. */
 const REPLICAS = 2;
 /**
@@ -31,18 +34,42 @@ const NO_TABLE = new Set<number>([
   ERRNO.syntax,
   ERRNO.noSuchTable,
 ]);
+const NO_PRIVILEGE = new Set<number>([ERRNO.databaseAccessDenied, ERRNO.tableAccessDenied]);
 
 const REMEDY = 'See "Add a key" in replication-limits.md';
 const DIFFERENT = signal(
   ERRNO.notSupported,
   '42000',
-  `The replicas would number these rows differently. Sort them with ORDER BY. ${REMEDY}`,
+  `The replicas would number these rows differently. Sort them first. ${REMEDY}`,
 );
 const UNKNOWN = signal(
   ERRNO.notSupported,
   '42000',
-  `Cannot read this keyless table on all members to compare its row order. ${REMEDY}`,
+  `Cannot lock and read this keyless table on all members to compare its row order. ${REMEDY}`,
 );
+const COMMIT: Command = {
+  packet: queryPacket('COMMIT AND NO CHAIN NO RELEASE'),
+  statement: { ...plainStatement('commit'), reach: 'rows', time: 'running' },
+};
+
+const quoting = (column: string): string => `CONCAT('\`', REPLACE(${column}, '\`', '\`\`'), '\`')`;
+/** The keyless tables that the account can see: each one's name as SQL, and its plain name. */
+const KEYLESS_TABLES = `SELECT CONCAT(${quoting('db')}, '.', ${quoting('name')}), name FROM (
+    SELECT table_schema, table_name, 0 FROM information_schema.tables WHERE engine = 'InnoDB'
+    UNION ALL SELECT table_schema, table_name, 1 FROM information_schema.columns WHERE column_key = 'PRI'
+  ) AS halves (db, name, has_key) WHERE db <> 'mysql' GROUP BY db, name HAVING MAX(has_key) = 0`;
+
+interface Request extends Numbering {
+  readonly command: Command;
+  /** The words of the command's dynamic SQL. */
+  readonly names: ReadonlySet<string>;
+}
+
+interface Table {
+  readonly sql: Buffer;
+  /** Whether the name occurs in the command. Other tables are compared, but not locked. */
+  readonly isNamed: boolean;
+}
 
 /**
  * Runs a query, and returns the number of its rows and their SHA-256 digest.
@@ -75,8 +102,8 @@ async function scan(
 }
 
 /**
- * Runs `work` on a new connection with the session's schema and settings, so that the table name
- * resolves in the same way.
+ * Runs `work` on a new connection with the session's schema and settings, so that table names
+ * resolve in the same way.
  */
 function inspect<T>(
   { connector, recorder: { state } }: RecoveryCoordinator,
@@ -86,28 +113,65 @@ function inspect<T>(
   const prepared = async (backend: Backend): Promise<T> => {
     await backend.queries([
       ...state.restoration(),
-      `SET autocommit = 1, lock_wait_timeout = ${WAIT_S}, sql_select_limit = DEFAULT, character_set_results = NULL`,
+      `SET autocommit = 1, lock_wait_timeout = ${WAIT_S}, sql_select_limit = DEFAULT,
+        character_set_results = NULL, div_precision_increment = DEFAULT`,
     ]);
     return work(backend);
   };
   return connector.visit(member, prepared, { timeoutMs: SCAN_MS, schema: state.schema });
 }
 
+/** Returns the keyless tables among those that a command may number. */
+async function keylessTables(
+  backend: Backend,
+  { tables, isAny, names, command }: Request,
+): Promise<readonly Table[]> {
+  const found = new Map<string, Table>();
+  if (isAny)
+    for (const row of (await backend.query(KEYLESS_TABLES)).packets.payloads().slice(4, -1)) {
+      const fields = new Fields(row);
+      const [sql, name] = [fields.string(), fields.string().toString('latin1').toLowerCase()];
+      const isNamed = names.has(name) || command.statement?.names.has(name) === true;
+      found.set(sql.toString('latin1'), { sql, isNamed });
+    }
+  for (const sql of tables) {
+    const keys = await scan(backend, 'SHOW COLUMNS FROM ', sql, " WHERE `Key` = 'PRI'").catch(
+      (error: unknown) => {
+        if (!(error instanceof ServerError && NO_TABLE.has(error.errno))) throw error;
+      },
+    );
+    if (keys?.rows === 0) found.set(sql.toString('latin1'), { sql, isNamed: true });
+  }
+  return [...found.values()];
+}
+
 /**
- * Whether all members store the table's rows in the same order.
+ * Blocks writes to the tables that a command names, so that their order cannot change between the
+ * comparison and the ALTER TABLE. Without the LOCK TABLES privilege, writes continue.
+ */
+async function blockWrites(backend: Backend, tables: readonly Table[]): Promise<void> {
+  const locks = tables.flatMap(({ sql, isNamed }, at) =>
+    isNamed ? [',', sql, ` t${at} READ`] : [],
+  );
+  if (locks.length === 0) return;
+  backend.send([join([COM.query], 'LOCK TABLES ', ...locks.slice(1))]);
+  const { error } = await readResponse(backend, { type: COM.query, status: 0 });
+  if (error !== undefined && !NO_PRIVILEGE.has(error.errno)) throw error;
+}
+
+/**
+ * Whether all members store a table's rows in the same order.
  * @throws ServerError
  * @throws ConnectionLost if a member is unavailable or lags
  */
-async function hasOneOrder(coordinator: RecoveryCoordinator, table: Buffer): Promise<boolean> {
+async function hasOneOrder(coordinator: RecoveryCoordinator, { sql }: Table): Promise<boolean> {
   const rowsOf = (backend: Backend): ReturnType<typeof scan> =>
-    scan(backend, 'SELECT * FROM ', table, ' USE INDEX ()');
+    scan(backend, 'SELECT * FROM ', sql, ' USE INDEX ()');
   const expected = await inspect(coordinator, coordinator.link.backend.member, async (backend) => {
-    const keys = await scan(backend, 'SHOW COLUMNS FROM ', table, " WHERE `Key` = 'PRI'");
-    if (keys.rows > 0) return undefined;
     const scanned = await rowsOf(backend);
     return { ...scanned, executed: firstRow(await backend.query('SELECT @@gtid_executed'))[0] };
   });
-  if (expected === undefined || expected.rows < 2) return true;
+  if (expected.rows < 2) return true;
   const replicas = coordinator.connector.context.topology.replicas();
   if (replicas.length < REPLICAS) throw new ConnectionLost();
   const isSame = async (backend: Backend): Promise<boolean> => {
@@ -126,26 +190,78 @@ async function hasOneOrder(coordinator: RecoveryCoordinator, table: Buffer): Pro
 }
 
 /**
- * Checks that all members would assign the same AUTO_INCREMENT values to a table's rows.
- * @param table the name as spelled in the ALTER TABLE statement
- * @returns undefined if the values would match; otherwise a command that raises an error, to run
- * instead of the ALTER TABLE
- * @throws the same errors as {@link RecoveryCoordinator.settled}
+ * Waits until a session waits for a metadata lock. Writers then queue behind its ALTER TABLE, which
+ * needs the lock of {@link blockWrites} to be released.
  */
-export async function refusalToNumber(
+async function untilQueued(backend: Backend, connectionId: number): Promise<void> {
+  const running = `SELECT 1 FROM performance_schema.processlist
+    WHERE id = ${connectionId} AND NOT state <=> 'Waiting for table metadata lock'`;
+  while ((await scan(backend, running)).rows > 0) await sleep(QUEUE_POLL_MS);
+}
+
+/** Parses a statement without running it. @returns the error number, if any */
+async function parse(backend: Backend, command: Command): Promise<number | undefined> {
+  backend.send([join([COM.prepare], sqlOf(command))]);
+  return (await readResponse(backend, { type: COM.prepare, status: 0 })).error?.errno;
+}
+
+/** A response that is already on its way, so that the command must not be attempted again. */
+interface Started {
+  readonly packets: Promise<Packets>;
+}
+
+async function attempt(
   coordinator: RecoveryCoordinator,
-  table: Buffer,
-): Promise<Command | undefined> {
+  backend: Backend,
+  request: Request,
+  run: () => Promise<Packets>,
+): Promise<Started> {
+  const tables = await keylessTables(backend, request);
+  if (tables.length === 0) return { packets: run() };
+  // The session's own uncommitted rows must be compared too. DDL commits them once it is parsed.
+  if (coordinator.recorder.state.isInTransaction && request.command.statement?.kind === 'ddl') {
+    const errno = await parse(backend, request.command);
+    if (errno === ERRNO.syntax) return { packets: run() };
+    if (errno !== undefined) return { packets: coordinator.serve(UNKNOWN) };
+    const packets = coordinator.serve(COMMIT);
+    if ((await packets.catch(() => undefined))?.firstByte !== HEADER.ok) return { packets };
+  }
+  await blockWrites(backend, tables);
+  for (const table of tables)
+    if (!(await hasOneOrder(coordinator, table))) return { packets: coordinator.serve(DIFFERENT) };
+  if (backend.isClosed) throw new ConnectionLost();
+  const { connectionId } = coordinator.link.backend;
+  const packets = run();
+  await Promise.race([packets, untilQueued(backend, connectionId)]).catch(() => undefined);
+  return { packets };
+}
+
+/**
+ * Runs a command if all members would assign the same AUTO_INCREMENT values to the rows of the
+ * tables that it may number. Otherwise responds with error 1235.
+ * @param run runs the command
+ * @throws the same errors as {@link RecoveryCoordinator.serve}
+ */
+export async function runInOneOrder(
+  coordinator: RecoveryCoordinator,
+  request: Request,
+  run: () => Promise<Packets>,
+): Promise<Packets> {
   const endsAt = performance.now() + coordinator.connector.context.holdMs;
   while (performance.now() < endsAt) {
     await coordinator.settled();
+    let started: Started;
     try {
-      return (await hasOneOrder(coordinator, table)) ? undefined : DIFFERENT;
+      started = await inspect(coordinator, coordinator.link.backend.member, (backend) =>
+        // Closing releases the lock without waiting for a primary that may be frozen.
+        attempt(coordinator, backend, request, run).finally(() => backend.destroy()),
+      );
     } catch (error) {
-      if (error instanceof ServerError && NO_TABLE.has(error.errno)) return undefined;
       if (!isTransient(error)) break;
+      await sleep(RETRY_MS);
+      continue;
     }
-    await sleep(RETRY_MS);
+    return started.packets;
   }
-  return UNKNOWN;
+  return coordinator.serve(UNKNOWN);
 }

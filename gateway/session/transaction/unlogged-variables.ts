@@ -1,17 +1,17 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { keyOf, writes, type Catalog } from '../../decide/programs.ts';
+import { accessesIn, featuresOf, overridesIn, type Access } from '../../decide/accesses.ts';
+import { onlyDefines, schemasOf, type HiddenSql } from '../../decide/hidden-sql.ts';
 import type { Statement } from '../../decide/statement.ts';
 import {
   exposuresOf,
   EXPRESSIONS,
+  OPENED,
   UNLOGGED_VARIABLES,
-  type Exposure,
-  type Feature,
 } from '../../decide/unlogged-variables.ts';
 import type { Dependencies } from '../../dependent-tables.ts';
 import { untilChange } from '../../primary.ts';
-import { CAPABILITY, ERRNO } from '../../protocol/constants.ts';
-import { signal, type Command } from '../commands/command.ts';
+import { ERRNO } from '../../protocol/constants.ts';
+import { signal, sqlOf, type Command } from '../commands/command.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 
 /*
@@ -20,53 +20,21 @@ import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
  */
 
 const RETRY_MS = 250;
+const GLOBALS_MS = 60_000;
 
 const refusal = (message: string): Command => signal(ERRNO.notSupported, '42000', message);
 const UNKNOWN = refusal(
   "Cannot read the table definitions to check them against this session's variables. Retry the statement",
 );
 
-/** The tables that a statement or stored program may name, and what it evaluates in them. */
-interface Access extends Pick<Exposure, 'names' | 'evaluates'> {
-  readonly schemas: readonly string[];
-}
-
-function accessesOf(
-  exposure: Exposure,
-  schemas: readonly string[],
-  catalog: Catalog,
-): readonly Access[] {
-  const { names, evaluates, runsPrograms } = exposure;
-  const programs = runsPrograms
-    ? schemas.flatMap((schema) => catalog.reachedBy(names, schema))
-    : [];
-  // Only a write fires a trigger.
-  if (evaluates.length === 0 && !programs.some((one) => one.kind !== 'trigger' && writes(one)))
-    return [];
-  return [
-    { names, evaluates, schemas },
-    ...programs.map((one) => ({ names: one.names, evaluates: EXPRESSIONS, schemas: [one.schema] })),
-  ];
-}
-
-function featuresOf(
-  { names, evaluates, schemas }: Access,
-  { tables }: Dependencies,
-): readonly Feature[] {
-  const keys = new Set(names.values().map(keyOf));
-  const defaults = new Set(schemas.map(keyOf));
-  return [...keys]
-    .flatMap((key) => tables.get(key) ?? [])
-    .filter(({ schema }) => defaults.has(keyOf(schema)) || keys.has(keyOf(schema)))
-    .map(({ feature }) => feature)
-    .filter((feature) => evaluates.includes(feature));
-}
-
 /** Reads the list of tables, and waits through a failover like any other statement. */
 async function readDependencies(
   coordinator: RecoveryCoordinator,
 ): Promise<Dependencies | undefined> {
   const { dependentTables, topology, holdMs } = coordinator.connector.context;
+  // Readers do not wait for a primary, and no DDL runs without one.
+  if (coordinator.connector.identity.isReadOnly && topology.primary() === undefined)
+    return dependentTables.youngerThan(Infinity);
   const endsAt = performance.now() + holdMs;
   do {
     await coordinator.settled();
@@ -79,74 +47,75 @@ async function readDependencies(
   return undefined;
 }
 
-async function refusalOf(
-  coordinator: RecoveryCoordinator,
-  exposure: Exposure,
-  schemas: readonly string[],
-  overrides: readonly string[],
-): Promise<Command | undefined> {
-  const { programs, dependentTables } = coordinator.connector.context;
-  if (exposure.runsPrograms && programs.listedAt < dependentTables.invalidatedAt)
-    await programs.refresh();
-  const accesses = accessesOf(exposure, schemas, programs.catalog);
-  if (accesses.length === 0 && exposure.defines.length === 0) return undefined;
-  // DDL is rare enough to wait for a current list.
-  if (!exposure.runsPrograms) dependentTables.invalidate();
-  const dependencies = await readDependencies(coordinator);
-  if (dependencies === undefined) return UNKNOWN;
-  const features = new Set([
-    ...exposure.defines,
-    ...accesses.flatMap((access) => featuresOf(access, dependencies)),
-  ]);
-  const { unlogged } = coordinator.recorder.state.snapshot.settings;
-  for (const [name, feature] of UNLOGGED_VARIABLES) {
-    if (!features.has(feature)) continue;
-    if (overrides.includes(name))
-      return refusal(
-        `Replicas would apply this with the global ${name}. Do not set it within this query`,
-      );
-    if (unlogged.has(name) && unlogged.get(name) !== String(dependencies.globals[name]))
-      return refusal(
-        `Replicas would apply this with the global ${name}. SET it to DEFAULT, or change it in mysql.config`,
-      );
+/** The tables that a command's own text may access. */
+async function ownAccesses(
+  { link, recorder: { state } }: RecoveryCoordinator,
+  command: Command,
+  statement: Statement,
+): Promise<readonly Access[]> {
+  const { kind, names } = statement;
+  const schemas = schemasOf(statement, state.schema.toString());
+  if (kind === 'read' || kind === 'write')
+    return [{ defines: [], evaluates: kind === 'write' ? EXPRESSIONS : OPENED, names, schemas }];
+  if (onlyDefines(statement)) return [];
+  const accesses: Access[] = [];
+  for (const exposure of exposuresOf(sqlOf(command), state.dialectOn(link.backend.version))) {
+    accesses.push({ ...exposure, schemas });
+    await nextTurn();
   }
-  return undefined;
+  return accesses;
 }
 
 /**
- * Checks that the replicas would reproduce a query despite the session's variables.
- * @returns undefined if so; otherwise a command that raises an error, to run instead of the query
+ * Checks that the replicas would reproduce a command, and later writes, despite the session's
+ * variables and those that the command may set.
+ * @param statement what the command runs or, if it has no `statement` of its own, only prepares
+ * @returns undefined if so; otherwise a command that raises an error, to run instead
  * @throws the same errors as {@link RecoveryCoordinator.settled}
  */
 export async function refusalForVariables(
   coordinator: RecoveryCoordinator,
-  { kind, names, ifSingle, overrides = [] }: Statement,
-  sql: Buffer,
+  command: Command,
+  statement: Statement,
+  hidden: HiddenSql,
 ): Promise<Command | undefined> {
-  const { identity, choices } = coordinator.connector;
-  if (identity.isReadOnly) return undefined;
+  const { identity, context } = coordinator.connector;
   const { state } = coordinator.recorder;
-  // A USE within the query can make any of its names the default schema.
-  const schemas = [
-    state.schema.toString(),
-    ...(kind !== 'write' && kind !== 'read' && names.has('use') ? names : []),
-  ];
-  if (kind === 'read' || kind === 'write') {
-    const evaluates = kind === 'write' ? EXPRESSIONS : [];
-    return refusalOf(
-      coordinator,
-      { defines: [], evaluates, names, runsPrograms: true },
-      schemas,
-      overrides,
-    );
-  }
-  // The body of a stored program does not run when it is defined. If the client may send several
-  // statements, however, the body cannot be told from the statements that follow it.
-  if (ifSingle !== undefined && !(choices & CAPABILITY.multiStatements)) return undefined;
-  for (const exposure of exposuresOf(sql, state.dialectOn(coordinator.link.backend.version))) {
-    const refused = await refusalOf(coordinator, exposure, schemas, overrides);
-    if (refused !== undefined) return refused;
-    await nextTurn();
+  const { unlogged } = state.snapshot.settings;
+  const overrides = new Set([...(statement.overrides ?? []), ...overridesIn(hidden)]);
+  const differs = (name: string, list: Dependencies | undefined): boolean =>
+    unlogged.has(name) && (list === undefined || unlogged.get(name) !== String(list.globals[name]));
+  // A read with the global values does not wait for a listing.
+  const known =
+    statement.kind === 'read' ? context.dependentTables.youngerThan(GLOBALS_MS) : undefined;
+  const onlyOpens = identity.isReadOnly || command.statement === undefined;
+  const suspects = [...UNLOGGED_VARIABLES].filter(
+    ([name, feature]) =>
+      (overrides.has(name) || differs(name, known)) && (!onlyOpens || OPENED.includes(feature)),
+  );
+  if (suspects.length === 0) return undefined;
+  const accesses = [
+    ...(await ownAccesses(coordinator, command, statement)),
+    ...accessesIn(hidden, statement, schemasOf(statement, state.schema.toString())),
+  ].filter(({ defines, evaluates }) =>
+    suspects.some(([, feature]) => defines.includes(feature) || evaluates.includes(feature)),
+  );
+  if (accesses.length === 0) return undefined;
+  // DDL is rare enough to wait for a current list.
+  if (statement.kind === 'ddl') context.dependentTables.invalidate();
+  const dependencies = await readDependencies(coordinator);
+  if (dependencies === undefined) return UNKNOWN;
+  const features = new Set(accesses.flatMap((access) => featuresOf(access, dependencies.tables)));
+  for (const [name, feature] of suspects) {
+    if (!features.has(feature)) continue;
+    if (differs(name, dependencies) && statement.overrides?.includes(name) !== true)
+      return refusal(
+        `Replicas would apply this with the global ${name}. SET it to DEFAULT, or change it in mysql.config`,
+      );
+    if (overrides.has(name))
+      return refusal(
+        `Replicas would apply this with the global ${name}. Do not set it within this query or its programs`,
+      );
   }
   return undefined;
 }

@@ -1,0 +1,138 @@
+import { definesExpression } from '../../decide/accesses.ts';
+import { CHECKED_EFFECTS } from '../../decide/effects.ts';
+import { onlyDefines, schemasOf, type HiddenSql } from '../../decide/hidden-sql.ts';
+import { numberingIn, type Numbering } from '../../decide/numbering.ts';
+import { runsHiddenSql, type Statement } from '../../decide/statement.ts';
+import { ERRNO } from '../../protocol/constants.ts';
+import type { Packets } from '../../protocol/packets.ts';
+import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
+import { DynamicStatements } from '../state/dynamic-sql.ts';
+import type { MemoryTables } from '../state/memory-tables.ts';
+import { runInOneOrder } from '../transaction/row-order.ts';
+import { refusalForVariables } from '../transaction/unlogged-variables.ts';
+import { signal, type Command } from './command.ts';
+
+const NUMBERS_IN_EVENT = signal(
+  ERRNO.notSupported,
+  '42000',
+  'An event cannot add an AUTO_INCREMENT column, because the members could number the rows differently. Run the ALTER TABLE itself',
+);
+
+/** Makes the gateway restore `ROW_COUNT()` for dynamic SQL that reads it. */
+function withUses(command: Command, statement: Statement, { names }: HiddenSql): Command {
+  if (!names.has('row_count') || !runsHiddenSql(statement)) return command;
+  return { ...command, statement: { ...statement, uses: [...statement.uses, 'rowCount'] } };
+}
+
+/**
+ * Runs a session's statements, or refuses those that could have another result on the replicas.
+ * Every check sees the same SQL: a command's text, its stored programs and its dynamic SQL.
+ */
+export class Review {
+  readonly #coordinator: RecoveryCoordinator;
+  readonly #memoryTables: MemoryTables;
+  readonly #dynamic: DynamicStatements;
+
+  constructor(coordinator: RecoveryCoordinator, memoryTables: MemoryTables) {
+    this.#coordinator = coordinator;
+    this.#memoryTables = memoryTables;
+    this.#dynamic = new DynamicStatements(coordinator);
+  }
+
+  /** @throws the same errors as {@link RecoveryCoordinator.serve} */
+  serve(command: Command): Promise<Packets> {
+    const { statement } = command;
+    if (statement === undefined) return this.#coordinator.serve(command);
+    const listing = this.#coordinator.connector.context.programs.discover(statement);
+    return listing?.then(() => this.#serve(command, statement)) ?? this.#serve(command, statement);
+  }
+
+  /**
+   * Serves a command that opens a statement's tables without running it, such as COM_STMT_PREPARE.
+   * @throws the same errors as {@link RecoveryCoordinator.serve}
+   */
+  async open(command: Command, statement: Statement): Promise<Packets> {
+    const coordinator = this.#coordinator;
+    if (!this.#hasOwnValues(statement)) return coordinator.serve(command);
+    await this.#updateCatalog(statement);
+    const { hidden } = await this.#dynamic.resolve(command, statement);
+    return coordinator.serve(
+      (await refusalForVariables(coordinator, command, statement, hidden)) ?? command,
+    );
+  }
+
+  #serve(command: Command, statement: Statement): Promise<Packets> {
+    const { connector, recorder } = this.#coordinator;
+    const { kind } = statement;
+    const needsReview =
+      kind === 'ddl' ||
+      kind === 'other' ||
+      this.#hasOwnValues(statement) ||
+      connector.context.programs.catalog.may('overrides', statement, recorder.state.schema);
+    return needsReview ? this.#review(command, statement) : this.#memoryTables.serve(command);
+  }
+
+  #hasOwnValues({ overrides }: Statement): boolean {
+    const { settings } = this.#coordinator.recorder.state.snapshot;
+    return overrides !== undefined || settings.unlogged.size > 0;
+  }
+
+  /** After DDL, any new view or trigger may lead to a table that depends on the session's values. */
+  async #updateCatalog(statement: Statement): Promise<void> {
+    const { programs, dependentTables } = this.#coordinator.connector.context;
+    const isAfterDdl = programs.listedAt < dependentTables.invalidatedAt;
+    if (isAfterDdl && statement.kind !== 'ddl' && this.#hasOwnValues(statement))
+      await programs.refresh();
+  }
+
+  async #review(sent: Command, statement: Statement): Promise<Packets> {
+    const coordinator = this.#coordinator;
+    await this.#updateCatalog(statement);
+    const { hidden, record } = await this.#dynamic.resolve(sent, statement);
+    const command = withUses(sent, statement, hidden);
+    const run = async (): Promise<Packets> => {
+      const packets = await this.#memoryTables.serve(command, hidden);
+      record();
+      await this.#afterDefinitions(statement, hidden);
+      return packets;
+    };
+    const refusal = await refusalForVariables(coordinator, command, statement, hidden);
+    if (refusal !== undefined) return coordinator.serve(refusal);
+    const numbering = this.#numberingOf(statement, hidden);
+    if (numbering === undefined) return run();
+    if ((statement.ifSingle ?? statement).defines === 'event')
+      return coordinator.serve(NUMBERS_IN_EVENT);
+    return runInOneOrder(coordinator, { ...numbering, command, names: hidden.names }, run);
+  }
+
+  #numberingOf(statement: Statement, hidden: HiddenSql): Numbering | undefined {
+    const { connector, recorder } = this.#coordinator;
+    if (connector.identity.isReadOnly || onlyDefines(statement)) return undefined;
+    const schemas = schemasOf(statement, recorder.state.schema.toString());
+    const own = statement.numberedTables ?? [];
+    const runs = runsHiddenSql(statement) || statement.hasDefinition === true;
+    const found = runs ? numberingIn(hidden, schemas.slice(0, 1)) : undefined;
+    const tables = [...own, ...(found?.tables ?? [])];
+    // After a USE in the same query, a name may belong to another schema.
+    const isAny = found?.isAny === true || (tables.length > 0 && schemas.length > 1);
+    return isAny || tables.length > 0 ? { tables, isAny } : undefined;
+  }
+
+  /** Updates the cached definitions after a command that may have changed them. */
+  async #afterDefinitions(statement: Statement, hidden: HiddenSql): Promise<void> {
+    const { connector, recorder } = this.#coordinator;
+    const { announcements, dependentTables, programs } = connector.context;
+    const { kind, names, hasDefinition, needsAnnouncement } = statement;
+    const mayDefine = [statement, hidden, ...hidden.programs].some(
+      (sql) => sql.names.has('create') || sql.names.has('table'),
+    );
+    if (kind === 'ddl' || (kind === 'other' && mayDefine)) dependentTables.invalidate();
+    const wrapsProgram =
+      hasDefinition === true &&
+      CHECKED_EFFECTS.some((effect) =>
+        programs.catalog.may(effect, { kind: 'other', names }, recorder.state.schema),
+      );
+    if (needsAnnouncement === true || wrapsProgram || (mayDefine && definesExpression(hidden)))
+      await announcements.announce();
+  }
+}
