@@ -39,15 +39,16 @@ export async function readEventHistory(
     const scan = new FileScan(since);
     const stream = await open();
     const isWhole = await scan.read(stream, String(file['Log_name'])).finally(stream.end);
-    if (!isWhole) break;
+    if (!isWhole) return history;
     history = {
       commits: [...history.commits, ...scan.latest.values()],
       completeSince: Math.min(history.completeSince, scan.completeSince),
     };
     bytes += Number(file['File_size']);
-    if (history.completeSince < since || bytes >= MOST_BYTES) break;
+    if (history.completeSince < since || bytes >= MOST_BYTES) return history;
   }
-  return history;
+  const [row] = await session.query("SELECT @@global.gtid_purged = '' AS isAll", DEADLINE_MS);
+  return Number(row?.['isAll']) === 1 ? { ...history, completeSince: -Infinity } : history;
 }
 
 class FileScan {
