@@ -19,7 +19,9 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-enum operation { READ = 1, WRITE = 2, SYNC = 4, OPEN = 8, UNLINK = 16, RENAME = 32, TRUNCATE = 64 };
+enum operation {
+  READ = 1, WRITE = 2, SYNC = 4, OPEN = 8, UNLINK = 16, RENAME = 32, TRUNCATE = 64, CREATE = 128
+};
 enum program { MYSQLD = 1, SYNC_PROXY = 2 };
 enum { MAX_RULES = 32, POLL_MS = 20 };
 
@@ -97,6 +99,20 @@ static int on_path(enum operation operation, const char *name)
   return apply(operation, path);
 }
 
+/* A temporary file counts as being in the working directory, as it is on a pod's volume. */
+static int on_temporary(void)
+{
+  return on_path(CREATE, "tmp");
+}
+
+static int on_open(const char *path, int flags)
+{
+  int error = on_path(OPEN, path);
+  if (error != 0 || !(rules->operations & CREATE)) return error;
+  if ((flags & O_TMPFILE) == O_TMPFILE) return on_temporary();
+  return (flags & O_CREAT) && access(path, F_OK) != 0 ? on_path(CREATE, path) : 0;
+}
+
 /* A function's body: fails if `fault` is an errno, and otherwise calls the next definition. */
 #define FORWARD(name, fault, ...)                     \
   static __typeof__(name) *next;                      \
@@ -147,7 +163,12 @@ int open64(const char *path, int flags, ...)
   va_start(rest, flags);
   mode_t mode = (flags & O_CREAT) || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(rest, mode_t) : 0;
   va_end(rest);
-  FORWARD(open64, on_path(OPEN, path), path, flags, mode);
+  FORWARD(open64, on_open(path, flags), path, flags, mode);
+}
+
+int mkstemp64(char *template)
+{
+  FORWARD(mkstemp64, on_temporary(), template);
 }
 
 int unlink(const char *path)

@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { join } from 'node:path';
 import { compileLibrary, hasMapped } from './preload.ts';
 
-// The order of these two lists and the sizes below match the definitions in disk-faults.c.
+// The order of these lists and the sizes below match the definitions in disk-faults.c.
 export const FILE_OPERATIONS = [
   'read',
   'write',
@@ -13,6 +13,8 @@ export const FILE_OPERATIONS = [
   'rename',
   'truncate',
 ] as const;
+/** `create` is an `open` of a new file, which may be temporary. */
+const OPERATIONS = [...FILE_OPERATIONS, 'create'] as const;
 const PROGRAMS = ['mysqld', 'sync proxy'] as const;
 const MAX_RULES = 32;
 const RULE_BYTES = 512;
@@ -29,7 +31,7 @@ const PATTERNS = {
   'relay log': 'relay*',
 } as const;
 
-export type FileOperation = (typeof FILE_OPERATIONS)[number];
+export type FileOperation = (typeof OPERATIONS)[number];
 export type FileKind = keyof typeof PATTERNS;
 export const FILE_KINDS = Object.keys(PATTERNS) as readonly FileKind[];
 
@@ -37,7 +39,7 @@ export const FILE_KINDS = Object.keys(PATTERNS) as readonly FileKind[];
 export interface DiskRule {
   /** The member's name, such as `mysql-0`. Its files are in `<member>/data`. */
   readonly member: string;
-  /** Default: all. */
+  /** Default: {@link FILE_OPERATIONS}. */
   readonly operations?: readonly FileOperation[];
   /** Default: the data directory and everything in it. */
   readonly files?: readonly FileKind[];
@@ -99,7 +101,7 @@ export class DiskFaults {
     const matchesAt = offsetOf(slot) + INT_BYTES;
     this.#write(matchesAt, encode(rule));
     // Set the operations last, so that no process sees a partly written rule.
-    this.#setOperations(slot, maskOf(FILE_OPERATIONS, rule.operations));
+    this.#setOperations(slot, maskOf(OPERATIONS, rule.operations ?? FILE_OPERATIONS));
     let total: number | undefined;
     const matches = (): number =>
       total ?? new Int32Array(Uint8Array.from(readFileSync(this.file)).buffer, matchesAt)[0] ?? 0;

@@ -29,6 +29,7 @@ const FAILOVER_CAUSES: readonly Situation[] = [
   'last-copy',
   'no-primary',
   'half-done',
+  'failing',
   'leaving',
 ];
 

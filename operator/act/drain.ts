@@ -1,5 +1,6 @@
 import { contains, type GtidSet } from '../../common/gtid/set.ts';
 import { isPlanned, type Failover } from '../decide/decision.ts';
+import { hasFileErrors } from '../decide/disk.ts';
 import { everything } from '../decide/observation.ts';
 import { isDispensable } from '../decide/switchover.ts';
 import { describeWriters, isLong } from '../decide/writers.ts';
@@ -50,10 +51,13 @@ export async function drain(context: Context, plan: Failover): Promise<Failover>
   journal.note('PRIMARY_DRAINED', `${from} has stopped accepting writes, and ${result}`, {
     durationMs: clock.now() - began,
   });
-  // An old primary that is shutting down or rolling back would be slow to fence, and useless as a
-  // replica, so the remaining steps leave it out.
+  // An old primary that is shutting down, is rolling back or cannot create files would be slow to
+  // fence, and useless as a replica, so the remaining steps leave it out.
   if (closed === 'rolling back') return { ...plan, drain: false };
-  if (!caughtUp || plan.situation !== 'leaving') return plan;
+  const isUseless =
+    plan.situation === 'leaving' ||
+    context.watch.known().some((member) => member.name === from && hasFileErrors(member));
+  if (!caughtUp || !isUseless) return plan;
   // After a stall of the operator, the replicas count as silent until their next poll.
   if (isNeeded(context, plan)) await context.watch.refresh(fence);
   return { ...plan, drain: isNeeded(context, plan) };

@@ -1,5 +1,11 @@
 import { ACCEPT_LOSS, type Decision, type Repair } from './decision.ts';
-import { describeHungDisk, hasHungDisk, isBlockedByDisk, reportWaitingWrites } from './disk.ts';
+import {
+  describeHungDisk,
+  hasBadDisk,
+  hasHungDisk,
+  isBlockedByDisk,
+  reportWaitingWrites,
+} from './disk.ts';
 import { highestRow } from './epoch.ts';
 import { withFindings } from './findings.ts';
 import { planGtidRepair, repairing, withIntegrityRepairs } from './integrity.ts';
@@ -182,7 +188,7 @@ const blameDisk = (primary: MemberObservation): string =>
 function canOthersTakeOver(members: readonly MemberObservation[], primary: string): boolean {
   const verdict = mayFence(members, primary);
   const replicas = members.filter(({ name }) => name !== primary);
-  return verdict.kind === 'may' && !verdict.drain && !replicas.some(hasHungDisk);
+  return verdict.kind === 'may' && !verdict.drain && !replicas.some(hasBadDisk);
 }
 
 function waitIfStalledByLoad(

@@ -32,6 +32,8 @@ export type Situation =
   | 'half-done'
   /** An administrator requested another primary. */
   | 'switchover'
+  /** The primary cannot create files. It hands over, because the other members can. */
+  | 'failing'
   /** The primary is about to be stopped, or was deleted. Another member takes over first. */
   | 'leaving';
 
@@ -117,6 +119,6 @@ export type Decision =
   | (Base & { readonly kind: 'repair'; readonly repairs: readonly Repair[] })
   | Failover;
 
-/** Whether an administrator or the platform has asked for the change, so that the primary may still work. */
+/** Whether the change is a switchover, so that the primary may still work. */
 export const isPlanned = ({ situation }: Failover): boolean =>
-  situation === 'switchover' || situation === 'leaving';
+  situation === 'switchover' || situation === 'leaving' || situation === 'failing';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decide } from './decide.ts';
 import { chooseWinner } from './election.ts';
-import { cluster, fenced, member, primary } from './fixtures.ts';
+import { cluster, fenced, gone, member, primary } from './fixtures.ts';
 import type { DiskWait, ReachableMember } from './observation.ts';
 
 const hung = (one: ReachableMember, wait: Partial<DiskWait> = {}): ReachableMember => ({
@@ -61,4 +61,47 @@ test('a primary whose disk hangs is neither drained nor elected again', () => {
 test('a replica whose disk hangs takes no part in a switchover, and loses a tie', () => {
   assert.deepEqual(planOf([primary(0), hung(member(1)), member(2)], SWITCHOVER), [true, 'mysql-2']);
   assert.partialDeepStrictEqual(chooseWinner([hung(fenced(1)), fenced(2)]), { member: 'mysql-2' });
+});
+
+/** A member whose files were checked at the time `at`, and have failed since the time 0 if `fails`. */
+const checked = (one: ReachableMember, at: number, fails = false): ReachableMember => ({
+  ...one,
+  fileCheck: { at, ...(fails && { failure: { error: 'Input/output error', since: 0 } }) },
+});
+const FAILING = checked(primary(0), 3000, true);
+const GOOD = [checked(member(1), 3000), checked(member(2), 3000)] as const;
+
+test('a primary that cannot create files is drained and replaced', () => {
+  assert.partialDeepStrictEqual(decide(cluster([FAILING, ...GOOD])), {
+    kind: 'failover',
+    situation: 'failing',
+    reason: 'mysql-0 cannot create files (Input/output error)',
+    drain: true,
+    prefer: 'mysql-1',
+  });
+});
+
+for (const [what, members] of [
+  ['the errors are brief', [checked(primary(0), 2999, true), ...GOOD]],
+  ['a replica has them too', [FAILING, GOOD[0], checked(member(2), 3000, true)]],
+  ['a replica has no recent check', [FAILING, GOOD[0], checked(member(2), 2999)]],
+  ['a replica is down', [FAILING, GOOD[0], checked(gone(2), 3000)]],
+] as const) {
+  test(`a primary that cannot create files is reported and kept if ${what}`, () => {
+    const { kind, situation, reason } = decide(cluster(members));
+    assert.deepEqual([kind, situation], ['nothing', 'degraded']);
+    assert.match(reason, /mysql-0 cannot create files \(Input\/output error\): check its volume/);
+  });
+}
+
+test('a replica that cannot create files takes no part in a switchover, and loses a tie', () => {
+  const members = [primary(0), checked(member(1), 0, true), member(2)];
+  assert.deepEqual(planOf(members, SWITCHOVER), [true, 'mysql-2']);
+  const tie = [checked(fenced(1), 0, true), fenced(2)];
+  assert.partialDeepStrictEqual(chooseWinner(tie, { prefer: 'mysql-1' }), { member: 'mysql-2' });
+});
+
+test('a switchover waits if no member could replicate from the new primary', () => {
+  const members = [checked(primary(0), 0, true), checked(member(1), 0, true), member(2)];
+  assert.equal(decide(cluster(members, SWITCHOVER)).kind, 'wait');
 });

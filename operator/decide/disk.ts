@@ -15,6 +15,8 @@ const WITHOUT_COMMITS_MS = 6000;
 const WITH_COMMITS_MS = 10_000;
 /** The limit for DDL that no session queues behind. It may be syncing or deleting a huge file, ms. */
 const DDL_MS = 60_000;
+/** A primary is replaced if it fails to create files for this long. One query can fill a volume briefly, ms. */
+const FILE_ERRORS_MS = 3000;
 /** A replica's disk is probed if it takes this long to receive or apply one transaction, ms. */
 const SLOW_TRANSACTION_MS = 1000;
 
@@ -29,6 +31,40 @@ export function needsDiskProbe(member: ReachableMember): boolean {
 /** Whether the member would probably delay a change of the primary. */
 export const hasHungDisk = ({ diskWait }: MemberObservation): boolean =>
   (diskWait?.pendingMs ?? 0) >= AVOID_MS;
+
+/** Whether the member's last attempt to create a file failed. Replication needs new files too. */
+export const hasFileErrors = ({ fileCheck }: MemberObservation): boolean =>
+  fileCheck?.failure !== undefined;
+
+/** Whether the member would be a bad primary because of its disk. */
+export const hasBadDisk = (member: MemberObservation): boolean =>
+  hasHungDisk(member) || hasFileErrors(member);
+
+export const describeFileErrors = ({ name, fileCheck }: MemberObservation): string =>
+  `${name} cannot create files (${fileCheck?.failure?.error ?? ''})`;
+
+/**
+ * Whether a primary should hand over because it cannot create files. It could not replicate
+ * afterward, so all other members must work, and must have created a file well after its errors
+ * began. A fault that they share then moves nothing.
+ */
+export function isFailing(
+  members: readonly MemberObservation[],
+  primary: ReachableMember,
+): boolean {
+  const { at, failure } = primary.fileCheck ?? { at: 0 };
+  if (failure === undefined) return false;
+  const confirmedAt = failure.since + FILE_ERRORS_MS;
+  const isProven = (member: MemberObservation): boolean =>
+    !hasBadDisk(member) && (member.fileCheck?.at ?? -Infinity) >= confirmedAt;
+  const verdict = mayFence(members, primary.name);
+  return (
+    at >= confirmedAt &&
+    members.every((member) => member.name === primary.name || isProven(member)) &&
+    verdict.kind === 'may' &&
+    !verdict.drain
+  );
+}
 
 /** Whether a hung file operation has blocked a primary's clients for long enough to replace it. */
 export function isBlockedByDisk({ diskWait }: MemberObservation): boolean {
@@ -66,17 +102,20 @@ function isWaitingForDisk({ diskWait }: MemberObservation): boolean {
 }
 
 /**
- * Chooses the members of a failover without one whose disk hangs. That member still responds, so it
+ * Chooses the members of a failover without one whose disk hangs or fails. That member still responds, so it
  * could block the fence, or win every election and never commit. Leaving it out is as safe as if it
  * were unreachable.
  * @param openPrimary name of a primary that responds and accepts clients
- * @returns undefined unless exactly one disk hangs, and the other members suffice
+ * @returns undefined unless exactly one disk is bad, and the other members suffice
  */
 export function fenceWithoutHungDisk(
   members: readonly MemberObservation[],
   openPrimary: string | undefined,
 ): (FenceVerdict & { readonly kind: 'may'; readonly without: string }) | undefined {
-  const [hung, ...more] = responding(members).filter(hasHungDisk);
+  // An open primary that only fails to create files can still be drained.
+  const [hung, ...more] = responding(members).filter((member) =>
+    member.name === openPrimary ? hasHungDisk(member) : hasBadDisk(member),
+  );
   if (hung === undefined || more.length > 0) return undefined;
   const without = hung.name;
   if (openPrimary === undefined || openPrimary === without) {

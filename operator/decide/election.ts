@@ -10,7 +10,7 @@ import {
 } from '../../common/gtid/set.ts';
 import { isApplying } from './backlog.ts';
 import { ACCEPT_LOSS } from './decision.ts';
-import { hasHungDisk } from './disk.ts';
+import { hasBadDisk } from './disk.ts';
 import { everything, type ReachableMember } from './observation.ts';
 import { counts } from './quorum.ts';
 import { isSameSeries, type VersionedMember } from './series.ts';
@@ -188,7 +188,7 @@ function withWholeHistory(contenders: Members): Members {
 }
 
 /**
- * Breaks a tie between candidates for primary. A member whose disk hangs comes last. Otherwise, in
+ * Breaks a tie between candidates for primary. A member whose disk hangs or fails comes last. Otherwise, in
  * order of priority, prefers a member that:
  * 1. has not purged binary logs that another member still needs;
  * 2. runs the same MySQL release series, such as 8.4, as the member `model`;
@@ -202,7 +202,7 @@ function bestOf(equals: Members, fenced: Members, options: ElectionOptions): Ele
   const servesAll = ({ status }: ReachableMember): boolean =>
     fenced.every((other) => contains(everything(other), status.purged));
   const rank = (member: ReachableMember): number =>
-    (hasHungDisk(member) ? 32 : 0) +
+    (hasBadDisk(member) ? 32 : 0) +
     (servesAll(member) ? 0 : 16) +
     (isSameSeries(member, model ?? member) ? 0 : 8) +
     (member.name === prefer ? 0 : 4) +

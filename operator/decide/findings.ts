@@ -1,5 +1,6 @@
 import { UNSAFE_ROLE } from '../../common/names.ts';
 import type { Decision } from './decision.ts';
+import { describeFileErrors, hasFileErrors } from './disk.ts';
 import type { Inspection } from './inspection.ts';
 import {
   responding,
@@ -26,6 +27,9 @@ export function withFindings(
   const reachable = responding(members);
   const problems = [
     ...reachable.flatMap((member) => describeMark(member, primary)),
+    ...reachable
+      .filter(hasFileErrors)
+      .map((member) => `${describeFileErrors(member)}: check its volume and the kernel log`),
     ...describeEngines(reachable),
     ...reachable.flatMap(describePersisted),
     ...reachable.flatMap(describeOutsideReplicas),

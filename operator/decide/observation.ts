@@ -181,6 +181,14 @@ export interface DiskWait {
   readonly sinceCommitMs: number;
 }
 
+/** The latest check of whether a member can create a file. Times are on the operator's clock, ms. */
+export interface FileCheck {
+  /** When the check began. */
+  readonly at: number;
+  /** Set if it failed: the operating system's message, and when the unbroken failures began. */
+  readonly failure?: { readonly error: string; readonly since: number };
+}
+
 /** The state of a member's sync proxy. */
 export interface SyncProxy {
   /** Whether the last poll succeeded. */
@@ -220,6 +228,8 @@ export interface MemberObservation {
   readonly commitWaitMs?: number;
   /** Set only while the member's disk is being probed: see `observe/disk-probe.ts`. */
   readonly diskWait?: DiskWait | undefined;
+  /** However old; undefined before the first check. */
+  readonly fileCheck?: FileCheck | undefined;
   /** How long the member has had transactions that the primary lacks, ms; 0 when it has none. */
   readonly errantMs: number;
   /** Describes the repair that is running on this member, if any. */

@@ -1,7 +1,8 @@
 import { contains, count, EMPTY_GTID_SET, subtract } from '../../common/gtid/set.ts';
+import { acknowledgments } from '../../common/mysql/members.ts';
 import { backlogOf } from './backlog.ts';
 import type { Decision } from './decision.ts';
-import { hasHungDisk } from './disk.ts';
+import { describeFileErrors, hasBadDisk, hasFileErrors, isFailing } from './disk.ts';
 import { responding, type ReachableMember, type ClusterObservation } from './observation.ts';
 import { planFailover } from './plan-failover.ts';
 import { counts, mayFence } from './quorum.ts';
@@ -19,8 +20,8 @@ const MAY_LACK = 500;
 const MAY_APPLY_MS = 1000;
 
 /**
- * Plans the replacement of a working primary, if an administrator requested it or the primary is
- * about to be stopped.
+ * Plans the replacement of a working primary, if an administrator requested it, or the primary is
+ * about to be stopped or cannot create files.
  * @returns undefined when no switchover is needed
  */
 export function planSwitchover(
@@ -37,12 +38,13 @@ export function planSwitchover(
       reason: `an administrator requested a switchover to ${to ?? 'another member'}`,
     });
   }
-  if (!leaving.includes(name)) return undefined;
-  return handOver(observation, primary, {
-    situation: 'leaving',
-    to: undefined,
-    reason: `${name} is about to be stopped`,
-  });
+  if (leaving.includes(name)) {
+    const reason = `${name} is about to be stopped`;
+    return handOver(observation, primary, { situation: 'leaving', to: undefined, reason });
+  }
+  if (!isFailing(observation.members, primary)) return undefined;
+  const reason = describeFileErrors(primary);
+  return handOver(observation, primary, { situation: 'failing', to: undefined, reason });
 }
 
 /** Prefers members that are already updated, then those without unlogged data, then warm ones. */
@@ -59,7 +61,7 @@ function bestOf(
 }
 
 interface SwitchoverRequest {
-  readonly situation: 'switchover' | 'leaving';
+  readonly situation: 'switchover' | 'leaving' | 'failing';
   readonly to: string | undefined;
   readonly reason: string;
 }
@@ -76,7 +78,7 @@ function handOver(
 ): Decision {
   const { leaving, writers } = observation;
   const { name: from, status } = primary;
-  const obstacle = whyAwaitWriters(observation, from);
+  const obstacle = whyAwaitDisks(observation, to) ?? whyAwaitWriters(observation, from);
   if (obstacle !== undefined) return { kind: 'wait', situation, reason: `${reason}; ${obstacle}` };
   // Overlapping batch jobs keep advancing `committed`, so a lagging replica might never have it.
   const committed = isOverdue(observation, from) ? undefined : writers?.committed;
@@ -88,7 +90,7 @@ function handOver(
       isWanted &&
       !leaving.includes(name) &&
       work === undefined &&
-      !hasHungDisk(member) &&
+      !hasBadDisk(member) &&
       missing <= MAY_LACK &&
       (missing === 0 || (member.status.applier.applyingMs ?? 0) <= MAY_APPLY_MS) &&
       hears(member, primary) &&
@@ -117,8 +119,22 @@ function handOver(
   }
   const why = { from, isOpen: true, drain: true, prefer, reason };
   const plan = planFailover(observation, situation, why);
-  const mayInterrupt = leaving.includes(from) || isForced(observation, from);
+  const mayInterrupt =
+    situation === 'failing' || leaving.includes(from) || isForced(observation, from);
   return plan.kind === 'failover' && mayInterrupt ? { ...plan, mayInterrupt } : plan;
+}
+
+/** A new primary and the replica that acknowledges its commits both have to create files. */
+function whyAwaitDisks(
+  { members }: ClusterObservation,
+  to: string | undefined,
+): string | undefined {
+  const reachable = responding(members);
+  const bad = reachable.filter(hasFileErrors);
+  const areTooFew = reachable.length - bad.length <= acknowledgments(members.length);
+  const obstacles = bad.filter(({ name }) => areTooFew || name === to);
+  if (obstacles.length === 0) return undefined;
+  return `waiting, because ${obstacles.map(describeFileErrors).join(', and ')}`;
 }
 
 /**
@@ -190,12 +206,13 @@ function lateFollowers(
   const isClose = (member: ReachableMember): boolean =>
     hears(member, primary) &&
     member.status.acknowledges &&
+    !hasFileErrors(member) &&
     backlogOf(member.status, primary.status) <= MAY_LACK;
   if (responding(remaining).some(isClose)) return [];
   const awaited = leaving.includes(primary.name)
     ? remaining
     : responding(remaining).filter(
-        (member) => counts(member) && hears(member, primary) && !hasHungDisk(member),
+        (member) => counts(member) && hears(member, primary) && !hasBadDisk(member),
       );
   return awaited.map(({ name }) => name);
 }

@@ -138,7 +138,9 @@ export class ClusterWatch {
     }
     const reachable = responding(this.known());
     for (const { name, status } of reachable) {
-      this.#inspectors.get(name)?.poll(status.serverUuid, this.isResting(name));
+      this.#inspectors
+        .get(name)
+        ?.poll(status.serverUuid, this.isResting(name), this.#pace !== 'active');
     }
     this.proxies.poll(reachable, this.#pace, (name) => this.graceMs(name));
     if (!isStandby) this.#sampleLoad(now);
@@ -162,6 +164,7 @@ export class ClusterWatch {
     const isSuspect =
       this.#sampler?.hasSlowSessions === true ||
       this.#isPrimarySilent(now) ||
+      this.#inspectors.values().some(({ fileCheck }) => fileCheck?.failure !== undefined) ||
       this.watchers.some(({ latency }) => latency.graceMs > 0);
     this.#pace = this.#rest.isReached(this.known(), isSuspect, now) ? 'resting' : 'active';
   }
@@ -328,6 +331,7 @@ export class ClusterWatch {
         errantMs: 0,
         work: undefined,
         inspection: this.#inspectors.get(name)?.inspection,
+        fileCheck: this.#inspectors.get(name)?.fileCheck,
       };
     });
   }

@@ -1,4 +1,6 @@
 import type { Inspection } from '../decide/inspection.ts';
+import type { FileCheck } from '../decide/observation.ts';
+import { checkFiles } from '../mysql/file-check.ts';
 import { readCatalog, readVariables } from '../mysql/inspection.ts';
 import type { AdminSession } from '../mysql/session.ts';
 import { RESTING_MS } from './pace.ts';
@@ -18,14 +20,15 @@ const CONNECT_MS = 2000;
 const STATEMENT_MS = 20_000;
 
 /**
- * Checks one member for data that may be in no binary log. The inspector has its own connection, so
- * that a slow inspection never delays the detection of a failure.
+ * Checks one member for data that may be in no binary log, and whether it can create files. The
+ * inspector has its own connection, so that a slow inspection never delays the detection of a failure.
  */
 export class Inspector {
   readonly #options: Omit<WatcherOptions, 'members'>;
   #session: AdminSession | undefined;
   #connectedAt = -Infinity;
   #inspection: Inspection | undefined;
+  #fileCheck: FileCheck | undefined;
   #running: Promise<unknown> | undefined;
   #variablesAt = -Infinity;
   #catalogAt = -Infinity;
@@ -40,14 +43,20 @@ export class Inspector {
     return this.#inspection;
   }
 
+  get fileCheck(): FileCheck | undefined {
+    return this.#fileCheck;
+  }
+
   /**
    * Begins an inspection if one is due. A failed inspection is not retried until the next interval.
+   * @param isIdle the whole cluster is idle, so files are checked only as often as the catalog
    */
-  poll(serverUuid: string, isResting: boolean): void {
+  poll(serverUuid: string, isResting: boolean, isIdle: boolean): void {
     const now = this.#options.clock.now();
     const intervalMs = isResting ? RESTING_MS : VARIABLES_MS;
     if (this.#running !== undefined || now - this.#variablesAt < intervalMs) return;
-    this.#begin(serverUuid, now - this.#catalogAt >= CATALOG_MS).catch(() => undefined);
+    const withCatalog = now - this.#catalogAt >= CATALOG_MS;
+    this.#begin(serverUuid, withCatalog, withCatalog || !isIdle).catch(() => undefined);
   }
 
   /**
@@ -56,7 +65,7 @@ export class Inspector {
    */
   async inspect(serverUuid: string): Promise<Inspection> {
     while (this.#running !== undefined) await this.#running;
-    return this.#begin(serverUuid, true);
+    return this.#begin(serverUuid, true, false);
   }
 
   /**
@@ -74,9 +83,9 @@ export class Inspector {
     this.#session?.end();
   }
 
-  #begin(serverUuid: string, withCatalog: boolean): Promise<Inspection> {
+  #begin(serverUuid: string, withCatalog: boolean, withFiles: boolean): Promise<Inspection> {
     this.#variablesAt = this.#options.clock.now();
-    const reading = this.#read(serverUuid, withCatalog);
+    const reading = this.#read(serverUuid, withCatalog, withFiles);
     this.#running = reading
       .catch(() => this.#session?.end())
       .then(() => {
@@ -85,7 +94,7 @@ export class Inspector {
     return reading;
   }
 
-  async #read(serverUuid: string, withCatalog: boolean): Promise<Inspection> {
+  async #read(serverUuid: string, withCatalog: boolean, withFiles: boolean): Promise<Inspection> {
     const { open, member, login, clock } = this.#options;
     if (this.#session?.alive !== true) {
       this.#session = await open({ member, login, via: 'admin', deadlineMs: CONNECT_MS });
@@ -95,6 +104,7 @@ export class Inspector {
     if (this.#stopped) session.end();
     const run = (sql: string): ReturnType<AdminSession['query']> =>
       session.query(sql, STATEMENT_MS);
+    if (withFiles) this.#recordFileCheck(clock.now(), await checkFiles(run));
     const before = this.#inspection?.serverUuid === serverUuid ? this.#inspection : undefined;
     const { bypass, wasWritable } = await readVariables(run);
     // If an earlier inspection found that someone set a variable such as `sql_log_bin`, keep that
@@ -106,5 +116,10 @@ export class Inspector {
     this.#catalogAt = clock.now();
     this.#inspection = { ...(await readCatalog(run, before)), ...variables };
     return this.#inspection;
+  }
+
+  #recordFileCheck(at: number, error: string | undefined): void {
+    const since = this.#fileCheck?.failure?.since ?? at;
+    this.#fileCheck = error === undefined ? { at } : { at, failure: { error, since } };
   }
 }

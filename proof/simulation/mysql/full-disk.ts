@@ -1,10 +1,19 @@
-import type { ModelMember } from '../model.ts';
+import type { Handler, ModelMember } from '../model.ts';
 import { Violation } from '../violation.ts';
 
 /** The members with a full disk, and the time at which each became full. */
 export const fullDisks = new WeakMap<ModelMember, number>();
 
 export const TABLE_FULL = 'The table is full';
+
+const NO_SPACE = {
+  errno: 3,
+  message: "Error writing file 'tmp/MYfd=22' (OS errno 28 - No space left on device)",
+};
+
+/** Handles the query that writes a temporary file. */
+export const checkFiles: Handler = ({ member }, _, { done }) =>
+  done(fullDisks.has(member) ? NO_SPACE : { rows: [] });
 
 /**
  * The simulation tolerates a CLONE onto a full disk if the disk filled up less than this long ago.

@@ -7,6 +7,7 @@ import {
 import { BACKTICKS_STATEMENT } from '../../../operator/mysql/before-clone.ts';
 import { TRIAL_CLONE_STATEMENT } from '../../../operator/mysql/clone.ts';
 import { TABLESPACES_STATEMENT, VOLUME_STATEMENT } from '../../../operator/mysql/disk-space.ts';
+import { FILE_CHECK_STATEMENT } from '../../../operator/mysql/file-check.ts';
 import { PAGE_IO_STATEMENT, WAITS_STATEMENT } from '../../../operator/mysql/file-io.ts';
 import {
   CATALOG_STATEMENT,
@@ -41,7 +42,7 @@ import {
 } from './applier-statements.ts';
 import { addPurged } from './bypass.ts';
 import { clone, mayChange, releaseCloneLock, takeCloneLock, trialClone } from './clone.ts';
-import { fullDisks } from './full-disk.ts';
+import { checkFiles, fullDisks } from './full-disk.ts';
 import { latestEpoch, read } from './gateway-reads.ts';
 import { afterTable, listWaits, pageCounters } from './hung-files.ts';
 import { killedWriters, listTransactions, listWriters } from './long-writer.ts';
@@ -259,6 +260,7 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
   [LOAD_STATEMENT, sampleLoad],
   [WAITS_STATEMENT, listWaits],
   [PAGE_IO_STATEMENT, pageCounters],
+  [FILE_CHECK_STATEMENT, checkFiles],
   [THREADS_STATEMENT, respond(({ sessions }) => ({ threads: sessions.size }))],
   ['FIND', find],
   ['READ', read],

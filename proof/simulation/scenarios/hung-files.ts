@@ -20,6 +20,20 @@ export const HUNG_FILES: readonly Scenario[] = [
     { gapMs: 14_000, failovers: 1 },
   ),
   scenario(
+    'no-files',
+    'P cannot create files, although its commits succeed.',
+    [fault({ at: 4000, kind: 'disk-full', target: 0, forMs: 20_000 })],
+    { failovers: 1 },
+  ),
+  scenario(
+    'no-files-anywhere',
+    'No member can create files, so another primary would be no better.',
+    [0, 1, 2].map((target) =>
+      fault({ at: 4000 + 500 * target, kind: 'disk-full', target, forMs: 20_000 }),
+    ),
+    { failovers: 0 },
+  ),
+  scenario(
     'only-locked',
     "P's writers wait for a client's table lock.",
     [fault({ at: 4000, kind: 'table-locked', target: 0, forMs: 20_000 })],
