@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { committedBy, type EventCommit } from './attribution.ts';
+import { keyOf } from './events.ts';
 
 const COMMIT: EventCommit = { at: 100.5, serverId: 1, table: 'Account' };
 
+const createdAt = new Map([[keyOf({ schema: 'bank', name: 'job' }), 100.2]]);
+
 const judge = (body: string, commit: Partial<EventCommit> = {}, completeSince = 50) =>
   committedBy(
-    { dueAt: 100, body, notOn: 2 },
-    { commits: [{ ...COMMIT, ...commit }], completeSince },
+    { schema: 'bank', name: 'job', dueAt: 100, body, notOn: 2 },
+    { commits: [{ ...COMMIT, ...commit }], createdAt, completeSince },
     ['pay', 'open accounts'],
   );
 
@@ -27,11 +30,11 @@ test('attributes a logged statement to any event', () => {
   assert.equal(judge('TRUNCATE t', { table: undefined }), 'changes');
 });
 
-test('ignores commits from before the due time, and those of a member that did not run the event', () => {
-  assert.equal(judge('CALL pay()', { at: 99.9 }), 'nothing');
+test('ignores commits from before the event existed, and those of a member that did not run the event', () => {
+  assert.equal(judge('CALL pay()', { at: 100.1 }), 'nothing');
   assert.equal(judge('CALL pay()', { serverId: 2 }), 'nothing');
 });
 
 test('draws no conclusion from binary logs that begin after the due time', () => {
-  assert.equal(judge('DELETE FROM t', {}, 100), 'unknown');
+  assert.equal(judge('DELETE FROM t', {}, 100.3), 'unknown');
 });

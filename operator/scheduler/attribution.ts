@@ -1,3 +1,5 @@
+import { keyOf, type EventName } from './events.ts';
+
 /** A change that some scheduled event has committed. The binary log does not say which event. */
 export interface EventCommit {
   /** In Unix seconds, by the clock of the member that ran the event. */
@@ -10,12 +12,14 @@ export interface EventCommit {
 
 export interface EventHistory {
   readonly commits: readonly EventCommit[];
+  /** When events were created, by {@link keyOf}, as far as the logs show it. */
+  readonly createdAt: ReadonlyMap<string, number>;
   /** `commits` may lack changes up to this time, in Unix seconds. */
   readonly completeSince: number;
 }
 
 /** A one-time event that another primary may have started. */
-export interface Suspect {
+export interface Suspect extends EventName {
   /** In Unix seconds. */
   readonly dueAt: number;
   readonly body: string;
@@ -34,19 +38,22 @@ const wordsOf = (text: string): readonly string[] =>
  * @returns `nothing` only if that is certain
  */
 export function committedBy(
-  { dueAt, body, notOn }: Suspect,
-  { commits, completeSince }: EventHistory,
+  suspect: Suspect,
+  { commits, createdAt, completeSince }: EventHistory,
   indirections: readonly string[],
 ): 'nothing' | 'changes' | 'unknown' {
+  const { dueAt, body, notOn } = suspect;
+  // `AT NOW()` is up to a second before the event exists.
+  const earliest = Math.max(dueAt, createdAt.get(keyOf(suspect)) ?? 0);
   const words = new Set(wordsOf(body));
   const mentions = (name: string): boolean => wordsOf(name).every((word) => words.has(word));
   const mayWriteAnything = mentions('EXECUTE') || indirections.some(mentions);
   const hasCommitted = commits.some(
     ({ at, serverId, table }) =>
-      at >= dueAt &&
+      at >= earliest &&
       serverId !== notOn &&
       (mayWriteAnything || table === undefined || mentions(table)),
   );
   if (hasCommitted) return 'changes';
-  return completeSince < dueAt ? 'nothing' : 'unknown';
+  return completeSince <= earliest ? 'nothing' : 'unknown';
 }

@@ -3,12 +3,15 @@ import { decompressed } from '../../common/binlog/decompress.ts';
 import { ERR, FULL_PACKET, OK, payloadsOf } from '../../common/binlog/dump-packets.ts';
 import { fileDumpRequest } from '../../common/binlog/dump-request.ts';
 import { AT, CHECKSUM, EVENT, MAGIC } from '../../common/binlog/format.ts';
-import { parseQueryEvent } from '../../common/binlog/query-event.ts';
+import { parseQueryEvent, type QueryEvent } from '../../common/binlog/query-event.ts';
 import { bodyOf, gtidIn, typeOf } from '../../common/binlog/stream-events.ts';
 import { tableNameIn } from '../../common/binlog/table-map.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import type { AdminSession } from '../mysql/session.ts';
 import type { EventCommit, EventHistory } from './attribution.ts';
 import { DEADLINE_MS, MOST_BYTES } from './binlog.ts';
+import { parseEventStatement } from './event-statement.ts';
+import { keyOf } from './events.ts';
 
 /*
  * Finds the transactions of scheduled events in a member's binary logs. MySQL runs every event with
@@ -33,7 +36,7 @@ export async function readEventHistory(
   open: () => Promise<AdminSession>,
   since: number,
 ): Promise<EventHistory> {
-  let history: EventHistory = { commits: [], completeSince: Infinity };
+  let history: EventHistory = { commits: [], createdAt: new Map(), completeSince: Infinity };
   let bytes = 0;
   for (const file of (await session.query('SHOW BINARY LOGS', DEADLINE_MS)).toReversed()) {
     const scan = new FileScan(since);
@@ -42,6 +45,7 @@ export async function readEventHistory(
     if (!isWhole) return history;
     history = {
       commits: [...history.commits, ...scan.latest.values()],
+      createdAt: new Map([...scan.createdAt, ...history.createdAt]),
       completeSince: Math.min(history.completeSince, scan.completeSince),
     };
     bytes += Number(file['File_size']);
@@ -54,6 +58,7 @@ export async function readEventHistory(
 class FileScan {
   /** The latest commit of each member to each table. */
   readonly latest = new Map<string, EventCommit>();
+  readonly createdAt = new Map<string, number>();
   /** No earlier file has a transaction that was committed after this time, in Unix seconds. */
   completeSince = Infinity;
   readonly #since: number;
@@ -108,10 +113,19 @@ class FileScan {
     } else if (this.#transaction !== undefined && type === EVENT.tableMap) {
       this.#found(tableNameIn(bodyOf(event))[1]);
     } else if (this.#transaction !== undefined && type === EVENT.query) {
-      const { isAutoNull, sql } = parseQueryEvent(event.subarray(0, -CHECKSUM));
+      const query = parseQueryEvent(event.subarray(0, -CHECKSUM));
+      const { isAutoNull, sql } = query;
+      if (/event/i.test(sql)) this.#noteCreation(query, this.#transaction.at);
       if (!isAutoNull) this.#transaction = undefined;
       else if (!WITHOUT_EFFECT.test(sql)) this.#found(undefined);
     }
+  }
+
+  #noteCreation({ database, sql }: QueryEvent, at: number): void {
+    const text = Buffer.from(sql, 'latin1').toString();
+    const statement = parseEventStatement(`USE ${quoted(database)}; ${text}`);
+    if (statement?.verb === 'CREATE') this.createdAt.set(keyOf(statement.event), at);
+    if (statement?.renamedTo !== undefined) this.createdAt.set(keyOf(statement.renamedTo), 0);
   }
 
   #found(table: string | undefined): void {

@@ -145,7 +145,7 @@ export async function readSuspect(
   );
   if (row === undefined) return undefined;
   const notOn = hasBegun ? undefined : Number(row['serverId']);
-  return { dueAt, body: String(row['body']), notOn };
+  return { schema, name, dueAt, body: String(row['body']), notOn };
 }
 
 /** Lists the names of all routines and views. */
