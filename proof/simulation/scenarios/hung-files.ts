@@ -28,7 +28,7 @@ export const HUNG_FILES: readonly Scenario[] = [
   scenario(
     'no-files-anywhere',
     'No member can create files, so another primary would be no better.',
-    [0, 1, 2].map((target) =>
+    ([0, 1, 2] as const).map((target) =>
       fault({ at: 4000 + 500 * target, kind: 'disk-full', target, forMs: 20_000 }),
     ),
     { failovers: 0 },
