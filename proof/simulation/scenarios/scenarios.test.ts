@@ -27,11 +27,16 @@ for (const { name, text, schedule, ends } of SCENARIOS) {
   );
 }
 
-test('the cluster recovers without an administrator after the primary loses its disk and two appliers fail (seed 5055195)', async () => {
+test('the cluster recovers without an administrator after the primary loses its disk and two appliers fail', async () => {
   const { schedule } =
     SCENARIOS.find(({ name }) => name === 'two-broken-appliers') ?? assert.fail();
-  const { violation, refused } = await outside(() => run(schedule));
-  assert.deepEqual([schedule.seed, violation, refused], [5_055_195, undefined, false]);
+  // The faults come together. A write between the first two would begin a re-seed, and the operator
+  // would then be right to refuse the failover.
+  const faults = schedule.faults.map((one) => ({ ...one, at: Math.max(one.at, 7546) }));
+  for (const seed of [schedule.seed, ...SEEDS]) {
+    const { violation, refused } = await outside(() => run({ ...schedule, faults, seed }));
+    assert.deepEqual([violation, refused], [undefined, false], `seed ${seed}`);
+  }
 });
 
 test('the operator refuses to fail over if the last writes survive only in the relay log of a member with errant transactions', async () => {
