@@ -1,7 +1,76 @@
+import { contains } from '../../common/gtid/set.ts';
 import { outsideCause } from '../decide/applier-error.ts';
 import { hasAppliedAll, type MemberStatus } from '../decide/observation.ts';
 import { readApplierErrors } from '../mysql/applier.ts';
 import type { MemberControl } from '../mysql/control.ts';
+import { controlOf, type Context, type Rejoining } from './context.ts';
+import { checkWipe } from './reseed.ts';
+
+/** A deadlock must show in this many consecutive polls, at this interval in ms. */
+const DEADLOCK_POLLS = 10;
+const POLL_MS = 100;
+/** The maximum number of characters of an applier's error to include in an event. */
+const SHOWN = 300;
+
+/** Whether both statuses show a deadlocked applier, which has applied nothing in between. */
+export const isSameDeadlock = (earlier: MemberStatus, later: MemberStatus): boolean =>
+  earlier.applier.isDeadlocked === true &&
+  later.applier.isDeadlocked === true &&
+  contains(earlier.executed, later.executed);
+
+/**
+ * Reads a member's status, which shows a deadlock only if that lasts. A single poll can catch all
+ * workers of a working applier in a brief wait.
+ */
+export async function readConfirmedStatus(
+  context: Context,
+  { member, signal }: Rejoining,
+): Promise<MemberStatus> {
+  const control = controlOf(context, member);
+  let status = await control.status();
+  for (let polls = 1; status.applier.isDeadlocked && polls < DEADLOCK_POLLS; polls += 1) {
+    await context.clock.sleep(POLL_MS, signal);
+    const earlier = status;
+    status = await control.status();
+    if (!isSameDeadlock(earlier, status)) polls = 0;
+  }
+  return status;
+}
+
+export const reportFailure = (
+  { journal }: Context,
+  member: string,
+  { applier }: MemberStatus,
+): void =>
+  journal.warn(
+    'APPLIER_FAILED',
+    `${member} cannot apply replicated transactions: ${applier.error.slice(0, SHOWN)}`,
+  );
+
+/**
+ * Stops the receiver of a replica whose applier has failed, once it could be re-seeded. The same
+ * transaction usually stops both replicas, so they take turns: one keeps acknowledging commits, and
+ * its relay log is the second copy.
+ * @throws MustWaitError if the re-seed must wait. The applier then retries its transaction
+ */
+export async function stopIfReplaceable(
+  context: Context,
+  task: Pick<Rejoining, 'member' | 'primary'>,
+  status: MemberStatus,
+): Promise<void> {
+  const control = controlOf(context, task.member);
+  if (outsideCause(await readApplierErrors(control)) !== undefined) return;
+  try {
+    await context.wiping.run(async () => {
+      await checkWipe(context, task);
+      await control.stopReceiver();
+    });
+  } catch (error) {
+    reportFailure(context, task.member, status);
+    await control.startApplier(status);
+    throw error;
+  }
+}
 
 /**
  * Postpones a replica's repair, by throwing, if the replication applier failed for a reason

@@ -16,7 +16,13 @@ import { mustBeCopied } from '../decide/unlogged.ts';
 import { mayDiscardRelayLog } from '../decide/wipe.ts';
 import { counted } from '../diagnose/text.ts';
 import { follow, resumeAcknowledging } from '../mysql/source.ts';
-import { postponeForOutsideCause } from './applier-error.ts';
+import {
+  isSameDeadlock,
+  postponeForOutsideCause,
+  readConfirmedStatus,
+  reportFailure,
+  stopIfReplaceable,
+} from './applier-error.ts';
 import { controlOf, type Context, type Rejoining } from './context.ts';
 import { demote } from './demote.ts';
 import { catchUpTarget, enterMode } from './durability.ts';
@@ -62,7 +68,7 @@ export async function rejoin(context: Context, task: Rejoining): Promise<void> {
   // member has just received.
   await context.followings.get(member);
   await context.locks.of(member).take();
-  const before = await control.status();
+  const before = await readConfirmedStatus(context, task);
   if (needsDemotion(before) && (await demote(context, member)) === 'restarted') return;
   signal.throwIfAborted();
   const reseeding = { ...task, errant: EMPTY_GTID_SET, before };
@@ -103,7 +109,7 @@ const describe = (set: GtidSet): string =>
 /**
  * Compares the GTID sets of a connected replica and the primary without stopping replication,
  * because this replica may be the only one that can acknowledge commits. For the same reason, a
- * replica with errant transactions keeps replicating until it can safely be re-seeded.
+ * replica that is errant or cannot apply keeps receiving until it can safely be re-seeded.
  * @returns the primary's status, if the replica only needs to catch up and start serving reads
  */
 async function compareConnected(
@@ -122,11 +128,11 @@ async function compareConnected(
     await checkWipe(context, { member, primary });
     return undefined;
   }
-  const isGood =
-    comparison.kind === 'contained' &&
-    promise?.own === true &&
-    applier.running &&
-    applier.error === '';
+  if (applier.error !== '') {
+    await stopIfReplaceable(context, { member, primary }, status);
+    return undefined;
+  }
+  const isGood = comparison.kind === 'contained' && promise?.own === true && applier.running;
   return isGood ? theirs : undefined;
 }
 
@@ -275,15 +281,15 @@ async function replaceBroken(
 ): Promise<void> {
   const { member, primary } = task;
   const control = controlOf(context, member);
-  const problem = status.applier.error.slice(0, SHOWN);
-  context.journal.warn(
-    'APPLIER_FAILED',
-    `${member} cannot apply replicated transactions: ${problem}`,
-  );
   await control.stopReceiver();
   const isItsSource = follows(status, controlOf(context, primary).address);
   const receive = (): Promise<void> =>
     isItsSource ? control.startReceiver() : followWithoutRelayLog(context, task);
+  if (status.applier.isDeadlocked && !isSameDeadlock(task.before, status)) {
+    await receive();
+    throw new Error('its replication applier may be deadlocked, which the next attempt checks');
+  }
+  reportFailure(context, member, status);
   await postponeForOutsideCause(control, status, receive);
   await reseedOr(context, task, receive);
 }

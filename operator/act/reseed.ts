@@ -10,7 +10,7 @@ import { pickDonors } from '../decide/donor.ts';
 import type { Inspection } from '../decide/inspection.ts';
 import { responding, type MemberStatus } from '../decide/observation.ts';
 import { whyNotWipe } from '../decide/wipe.ts';
-import { killWaitingApplier } from '../mysql/applier.ts';
+import { killBusyApplier } from '../mysql/applier.ts';
 import { clone, isDonorBusy } from '../mysql/clone.ts';
 import { whyNotClone } from './check-clone.ts';
 import { controlOf, type Context, type Rejoining } from './context.ts';
@@ -45,7 +45,7 @@ export async function reseed(context: Context, task: Reseeding): Promise<void> {
   const began = clock.now();
   const unfit = await unfitDonors(context, task);
   const [preferred, other] = await context.wiping.run(() => giveUpData(context, task, unfit));
-  await killWaitingApplier(controlOf(context, member), clock);
+  await killBusyApplier(controlOf(context, member), clock);
   if (preferred === undefined) return controlOf(context, member).restart();
   const donor = await cloneFrom(context, task, preferred).catch((error: unknown) => {
     // Fall back to the next donor if this one is busy. A donor serves one clone at a time, and a

@@ -62,8 +62,10 @@ export interface Receiver {
 /** The applier: the thread that executes what the receiver has fetched. */
 export interface Applier {
   readonly running: boolean;
-  /** The applier's error message; '' when there is none. */
+  /** Why the applier cannot continue; '' if it can. */
   readonly error: string;
+  /** The applier runs, but waits for a lock that only it can release. `error` says so. */
+  readonly isDeadlocked?: true;
   /** Time spent so far on the oldest transaction that is still being applied, ms. */
   readonly applyingMs: number | undefined;
 }

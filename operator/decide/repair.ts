@@ -187,6 +187,7 @@ export function whyRejoin(
       : `its replication receiver thread stopped: ${receiver.error}`;
   }
   if (receiver.isRefused) return `${primary.name} refuses its login`;
+  if (applier.isDeadlocked) return applier.error;
   if (applier.error !== '')
     return `its replication applier thread stopped: ${applier.error.slice(0, 200)}`;
   if (!applier.running) return 'its replication applier thread is stopped';

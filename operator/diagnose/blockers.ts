@@ -118,9 +118,11 @@ function lockHolder(sample: MemberSample, holding: Holding): Suspect {
       ...common,
       session: null,
       reason: `a transaction without a session holds ${held}`,
-      remedy:
-        'If XA RECOVER lists it, end it with XA COMMIT or XA ROLLBACK. Otherwise it is being ' +
-        'rolled back.',
+      // An administrator cannot end a prepared transaction on a replica.
+      remedy: blocksApplier
+        ? 'Wait. If it is a prepared XA transaction, the operator re-seeds this replica.'
+        : 'If XA RECOVER lists it, end it with XA COMMIT or XA ROLLBACK. Otherwise it is being ' +
+          'rolled back.',
     };
   }
   const session = sample.sessions.find(({ id }) => id === holder);

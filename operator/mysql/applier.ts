@@ -19,14 +19,17 @@ export const readApplierErrors = async (
     message: String(message),
   }));
 
-/**
- * Finds the applier's coordinator thread if it is waiting for the rest of a partially received
- * transaction.
- */
-export const WAITING_APPLIER_STATEMENT = `SELECT PROCESSLIST_ID AS id
-  FROM ${APPLIER}_by_coordinator JOIN performance_schema.threads USING (THREAD_ID)
+const threadsOf = (table: string, condition: string): string =>
+  `SELECT PROCESSLIST_ID AS id, ${condition} AS busy
+  FROM ${APPLIER}_by_${table} JOIN performance_schema.threads USING (THREAD_ID)
     JOIN performance_schema.replication_connection_status USING (CHANNEL_NAME)
-  WHERE CHANNEL_NAME = '' AND (QUEUEING_TRANSACTION <> '' OR PROCESSING_TRANSACTION <> '')`;
+  WHERE CHANNEL_NAME = ''`;
+
+/** Lists the applier's threads, and whether each has a transaction, or waits for the rest of one. */
+export const APPLIER_THREADS_STATEMENT = `${threadsOf(
+  'coordinator',
+  "QUEUEING_TRANSACTION <> '' OR PROCESSING_TRANSACTION <> ''",
+)} UNION ALL ${threadsOf('worker', "APPLYING_TRANSACTION <> ''")}`;
 
 const WAIT_MS = 5000;
 const POLL_MS = 20;
@@ -38,18 +41,20 @@ const ER_NO_SUCH_THREAD = 1094;
 const ER_KILL_DENIED = 1095;
 
 /**
- * Kills an applier that is waiting for the rest of a partially received transaction. That wait
- * would block STOP REPLICA or a shutdown for a minute. The killed applier rolls the transaction
- * back at once, and stops with an error. The relay log is kept.
+ * Kills an applier that is in the middle of a transaction. STOP REPLICA and a shutdown would wait a
+ * minute for the rest of a partially received transaction, and forever for a deadlocked worker. The
+ * killed applier rolls back at once, and stops with an error. The relay log is kept.
  */
-export async function killWaitingApplier(control: MemberControl, clock: Clock): Promise<void> {
-  const [coordinator] = await control.run(WAITING_APPLIER_STATEMENT);
-  if (coordinator === undefined) return;
-  try {
-    await control.run(`KILL ${Number(coordinator['id'])}`);
-  } catch (error) {
-    if (errnoOf(error) === ER_NO_SUCH_THREAD || errnoOf(error) === ER_KILL_DENIED) return;
-    throw error;
+export async function killBusyApplier(control: MemberControl, clock: Clock): Promise<void> {
+  const threads = await control.run(APPLIER_THREADS_STATEMENT);
+  if (!threads.some(({ busy }) => Number(busy) === 1)) return;
+  for (const { id } of threads) {
+    try {
+      await control.run(`KILL ${Number(id)}`);
+    } catch (error) {
+      if (errnoOf(error) === ER_KILL_DENIED) return;
+      if (errnoOf(error) !== ER_NO_SUCH_THREAD) throw error;
+    }
   }
   // Wait for the KILL to take effect. A STOP REPLICA that arrived first would still block.
   const deadline = clock.now() + WAIT_MS;

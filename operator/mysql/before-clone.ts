@@ -38,17 +38,22 @@ export async function dropNamesWithBackticks(control: MemberControl): Promise<vo
   });
 }
 
+export const PREPARED_STATEMENT = 'XA RECOVER CONVERT XID';
+
 /**
  * Rolls back prepared XA transactions, whose table locks block CLONE even across restarts. These
- * transactions are not lost, because the next CLONE copies them from the donor.
+ * transactions are not lost, because the CLONE copies them from the donor.
  */
-export const rollBackPrepared = (control: MemberControl): Promise<void> =>
-  control.inOwnSession(async (session) => {
+export async function rollBackPrepared(control: MemberControl): Promise<void> {
+  const rows = await control.run(PREPARED_STATEMENT);
+  if (rows.length === 0) return;
+  await control.inOwnSession(async (session) => {
     await session.query('SET SESSION sql_log_bin = 0', QUICK_MS);
-    for (const row of await session.query('XA RECOVER CONVERT XID', QUICK_MS)) {
+    for (const row of rows) {
       const hex = String(row['data']).slice('0x'.length);
       const split = 2 * Number(row['gtrid_length']);
       const xid = `X'${hex.slice(0, split)}', X'${hex.slice(split)}', ${Number(row['formatID'])}`;
       await session.query(`XA ROLLBACK ${xid}`, SLOW_MS);
     }
   });
+}

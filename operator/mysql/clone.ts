@@ -17,7 +17,6 @@ const QUICK_MS = 2000;
 /** The donor of a trial clone reads the definition of every table. */
 const TRIAL_MS = 120_000;
 const ER_CANT_CREATE_DB = 1006;
-const ER_LOCK_WAIT_TIMEOUT = 1205;
 const ER_IO_ERR_LOG_INDEX_READ = 1374;
 const ER_RESTART_SERVER_FAILED = 3707;
 const ER_CLONE_DONOR = 3862;
@@ -65,11 +64,11 @@ export async function clone(
     'SET GLOBAL read_only = ON, GLOBAL super_read_only = OFF, GLOBAL offline_mode = ON',
   );
   await allowDonor(control, donor);
+  await rollBackPrepared(control);
   await dropNamesWithBackticks(control);
   try {
     await runClone(control, donor, reporting);
   } catch (error) {
-    if (errnoOf(error) === ER_LOCK_WAIT_TIMEOUT) await rollBackPrepared(control);
     // After a disk error has closed the binary log index, every CLONE fails until mysqld restarts.
     if (errnoOf(error) === ER_IO_ERR_LOG_INDEX_READ) await control.restart();
     if (!isEndOfServer(error)) throw error;

@@ -1,5 +1,9 @@
 import { memoize } from '../../common/async/memoize.ts';
 import { parseGtidSet } from '../../common/gtid/set.ts';
+import {
+  APPLIER_DEADLOCK,
+  APPLIER_DEADLOCK_STATEMENT,
+} from '../../common/mysql/applier-deadlock.ts';
 import { isSameLineage, lineageOf } from '../../common/mysql/lineage.ts';
 import { isSameEndpoint } from '../../common/mysql/members.ts';
 import { promiserOf } from '../../common/mysql/promiser.ts';
@@ -17,7 +21,7 @@ import { readDurability } from './durability.ts';
 import { isElsewhere } from './epoch-row.ts';
 import { FILTERS, gapIn } from './gap.ts';
 import type { RawReceiver, RawStatus } from './raw-status.ts';
-import type { Row } from './session.ts';
+import { errnoOf, type Row } from './session.ts';
 import { DURABLE, unsafeSettings } from './settings.ts';
 
 const STATUS = 'performance_schema.replication_connection_status';
@@ -134,6 +138,8 @@ export const STATUS_STATEMENT_WITHOUT_ROW = statement('NULL');
 export const rawStatusIn = ({ status, executed, purged }: Row = {}): RawStatus =>
   ({ ...(status as object), executed, purged }) as RawStatus;
 
+type Run = (sql: string) => Promise<readonly Row[]>;
+
 /**
  * Queries a member's status.
  * @param run runs one statement
@@ -141,10 +147,32 @@ export const rawStatusIn = ({ status, executed, purged }: Row = {}): RawStatus =
  * @param routes the routes of the member's own sync proxy
  * @throws whatever `run` throws
  */
-export async function askStatus(
-  run: (sql: string) => Promise<readonly Row[]>,
+export const askStatus = async (
+  run: Run,
   members: number,
   routes: readonly ProxyRoute[] = [],
+): Promise<MemberStatus> => withDeadlock(run, await queryStatus(run, members, routes));
+
+/** An applier is checked for a deadlock once it has spent this long on one transaction, ms. */
+const DEADLOCK_MS = 2000;
+
+/** Reports a deadlocked applier as failed. MySQL itself would retry its transaction forever. */
+async function withDeadlock(run: Run, status: MemberStatus): Promise<MemberStatus> {
+  const { running, error, applyingMs = 0 } = status.applier;
+  if (!running || error !== '' || applyingMs < DEADLOCK_MS) return status;
+  const [row] = await run(APPLIER_DEADLOCK_STATEMENT).catch((failure: unknown) => {
+    // A member that rejects this query, as for lack of a privilege, still has a valid status.
+    if ((errnoOf(failure) ?? 0) > 0) return [];
+    throw failure;
+  });
+  if (Number(row?.['deadlocked']) !== 1) return status;
+  return { ...status, applier: { ...status.applier, error: APPLIER_DEADLOCK, isDeadlocked: true } };
+}
+
+async function queryStatus(
+  run: Run,
+  members: number,
+  routes: readonly ProxyRoute[],
 ): Promise<MemberStatus> {
   const ask = async (sql: string): Promise<RawStatus | undefined> => {
     const [found] = await run(sql).catch((error: unknown) => {

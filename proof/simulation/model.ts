@@ -377,10 +377,12 @@ export interface Applier {
   isCommitting: boolean;
   /** How long the applier has been working on its current transaction. */
   readonly applyingMs: number | undefined;
+  /** Whether the applier waits for a lock that only a later transaction releases. */
+  readonly isDeadlocked: boolean;
   start(): void;
   /**
    * How long stopping the applier would block right now, in milliseconds. The applier delays a stop
-   * while it waits for the rest of a partially received transaction.
+   * while it is deadlocked, or waits for the rest of a partially received transaction.
    */
   readonly stopDelayMs: number;
   /** Keeps the applier from starting another transaction before it is stopped. */

@@ -55,6 +55,8 @@ export type FaultKind =
   | 'clock-jump'
   /** The applier fails permanently, starting with the next transaction. */
   | 'applier-breaks'
+  /** The applier keeps running, but waits forever in the next transaction. */
+  | 'applier-deadlocks'
   /** The applier slows down, which causes replication lag. */
   | 'lag'
   /** Old binlogs are removed on every member. */

@@ -161,6 +161,7 @@ export class Faults {
         by: this.#world.random.chance(0.5) ? JUMP_MS : -JUMP_MS,
       }),
     'applier-breaks': ({ member }) => (member.disk.isBroken = true),
+    'applier-deadlocks': ({ member }) => (member.disk.isLocked = true),
     'disk-full': ({ member, forMs }) => {
       fullDisks.set(member, this.#world.timeline.now);
       this.#later(forMs, () => fullDisks.delete(member));

@@ -2,7 +2,7 @@ import type { Handler } from '../model.ts';
 import { TABLE_FULL } from './full-disk.ts';
 import { OK } from './protocol.ts';
 
-/** The connection ID of the applier's coordinator thread. Client sessions have positive IDs. */
+/** The connection ID of the applier, which is one thread here. Client sessions have positive IDs. */
 export const COORDINATOR_ID = 0;
 
 export const applierErrors: Handler = ({ replication }, _, { done }) => {
@@ -11,9 +11,10 @@ export const applierErrors: Handler = ({ replication }, _, { done }) => {
   done({ rows: message === '' ? [] : [{ errno, message }] });
 };
 
-export const waitingApplier: Handler = ({ member, replication }, _, { done }) => {
-  const isWaiting = replication.applier.running && member.disk.endsIncomplete;
-  done({ rows: isWaiting ? [{ id: COORDINATOR_ID }] : [] });
+export const applierThreads: Handler = ({ member, replication }, _, { done }) => {
+  const { running, applyingMs } = replication.applier;
+  const busy = Number(member.disk.endsIncomplete || applyingMs !== undefined);
+  done({ rows: running ? [{ id: COORDINATOR_ID, busy }] : [] });
 };
 
 /**

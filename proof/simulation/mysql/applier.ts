@@ -5,6 +5,8 @@ import { type Transaction, describe } from './transaction.ts';
 
 /** How long a stopping applier waits for the rest of an incomplete transaction (MySQL 9.7.4). */
 const INCOMPLETE_MS = 60_000;
+/** A deadlocked applier never stops, unless it is killed. */
+const DEADLOCKED_MS = 3_600_000;
 
 /**
  * Whether applying this transaction must fail, regardless of which others are applied before it.
@@ -26,6 +28,7 @@ export class SimulatedApplier implements Applier {
   running = false;
   error = '';
   isCommitting = false;
+  isDeadlocked = false;
   /** Whether the applier must stop after its current commit. */
   #stops = false;
   /** Whether a transaction is being applied. */
@@ -37,7 +40,8 @@ export class SimulatedApplier implements Applier {
   }
 
   get applyingMs(): number | undefined {
-    return this.#busy && this.running ? this.#mysqld.world.timeline.now - this.#beganAt : undefined;
+    const isAtWork = this.isDeadlocked || (this.#busy && this.running);
+    return isAtWork ? this.#mysqld.world.timeline.now - this.#beganAt : undefined;
   }
 
   start(): void {
@@ -48,6 +52,7 @@ export class SimulatedApplier implements Applier {
   }
 
   get stopDelayMs(): number {
+    if (this.isDeadlocked) return DEADLOCKED_MS;
     const { relay, endsIncomplete } = this.#mysqld.member.disk;
     return this.running && endsIncomplete && relay.length === 0 ? INCOMPLETE_MS : 0;
   }
@@ -57,12 +62,13 @@ export class SimulatedApplier implements Applier {
   }
 
   stop(): void {
-    this.running = false;
+    this.running = this.isDeadlocked = false;
     this.#mysqld.settleWaiters();
   }
 
   apply(): void {
     const { member, process, world } = this.#mysqld;
+    if (this.isDeadlocked) return;
     if (this.#busy || this.#stops || !this.running || member.disk.relay.length === 0) return;
     this.#busy = true;
     this.#beganAt = world.timeline.now;
@@ -81,6 +87,11 @@ export class SimulatedApplier implements Applier {
     const { member, world } = this.#mysqld;
     if (member.disk.executed.has(transaction)) {
       this.#applied(transaction);
+      return;
+    }
+    if (member.disk.isLocked) {
+      this.isDeadlocked = true;
+      world.history?.note(member.name, `its applier is deadlocked at ${describe(transaction)}`);
       return;
     }
     const obstacle = fullDisks.has(member) ? TABLE_FULL : obstacleTo(transaction, member.disk);

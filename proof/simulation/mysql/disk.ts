@@ -58,6 +58,8 @@ export interface Disk {
   source: Source | undefined;
   /** Whether the applier fails on every transaction. */
   isBroken: boolean;
+  /** Whether a prepared XA transaction has a lock for which the applier waits forever. */
+  isLocked: boolean;
   promise:
     | {
         readonly host: string;
@@ -97,6 +99,7 @@ export function emptyDisk(uuid = ''): Disk {
     source: undefined,
     promise: undefined,
     isBroken: false,
+    isLocked: false,
     hasUnlogged: false,
   };
 }

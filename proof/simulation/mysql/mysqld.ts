@@ -240,7 +240,7 @@ export class SimulatedMysqld implements Mysqld {
     if (this.stopping) return;
     this.stopping = true;
     this.givesCopy?.donorEnded('process');
-    const { stopDelayMs } = this.replication.applier;
+    const { isDeadlocked, stopDelayMs } = this.replication.applier;
     this.replication.stopReceiver();
     this.replication.applier.stop();
     this.world.history?.note(
@@ -257,7 +257,8 @@ export class SimulatedMysqld implements Mysqld {
     }
     this.release();
     this.world.checks.changed(this.member);
-    const takesMs = stopDelayMs + this.world.random.spread(...STOPS_MS);
+    // A shutdown kills a deadlocked worker.
+    const takesMs = (isDeadlocked ? 0 : stopDelayMs) + this.world.random.spread(...STOPS_MS);
     this.world.timeline.after(takesMs, () => this.member.end('process'), this.process);
   }
 

@@ -1,10 +1,11 @@
+import { APPLIER_DEADLOCK_STATEMENT } from '../../../common/mysql/applier-deadlock.ts';
 import { USERS } from '../../../common/names.ts';
 import { BUSY_GATEWAY_STATEMENT } from '../../../operator/act/drain-gateways.ts';
 import {
   APPLIER_ERRORS_STATEMENT,
-  WAITING_APPLIER_STATEMENT,
+  APPLIER_THREADS_STATEMENT,
 } from '../../../operator/mysql/applier.ts';
-import { BACKTICKS_STATEMENT } from '../../../operator/mysql/before-clone.ts';
+import { BACKTICKS_STATEMENT, PREPARED_STATEMENT } from '../../../operator/mysql/before-clone.ts';
 import { TRIAL_CLONE_STATEMENT } from '../../../operator/mysql/clone.ts';
 import { TABLESPACES_STATEMENT, VOLUME_STATEMENT } from '../../../operator/mysql/disk-space.ts';
 import { FILE_CHECK_STATEMENT } from '../../../operator/mysql/file-check.ts';
@@ -38,7 +39,7 @@ import {
   applierErrors,
   COORDINATOR_ID,
   killApplier,
-  waitingApplier,
+  applierThreads,
 } from './applier-statements.ts';
 import { addPurged } from './bypass.ts';
 import { clone, mayChange, releaseCloneLock, takeCloneLock, trialClone } from './clone.ts';
@@ -194,6 +195,7 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
   // with a primary key.
   [CATALOG_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   [BACKTICKS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
+  [PREPARED_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   [SESSIONS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
   // The simulation has no scheduled events.
   [WORKERS_STATEMENT, (_, __, { done }) => done({ rows: [] })],
@@ -212,8 +214,12 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
   [TAKE_CLONE_LOCK, takeCloneLock],
   [RELEASE_CLONE_LOCK, releaseCloneLock],
   [CLONER, respond(({ cloner }) => ({ cloner: cloner?.session.id ?? null }))],
+  [
+    APPLIER_DEADLOCK_STATEMENT,
+    respond(({ replication }) => ({ deadlocked: Number(replication.applier.isDeadlocked) })),
+  ],
   [APPLIER_ERRORS_STATEMENT, applierErrors],
-  [WAITING_APPLIER_STATEMENT, waitingApplier],
+  [APPLIER_THREADS_STATEMENT, applierThreads],
   [`KILL ${COORDINATOR_ID}`, killApplier],
   [TRIAL_CLONE_STATEMENT, trialClone],
   [VOLUME_STATEMENT, respond(({ member }) => ({ free: fullDisks.has(member) ? 0 : 1e10 }))],

@@ -50,4 +50,36 @@ const FULL_DISKS: readonly Scenario[] = [
   ]),
 ];
 
-export const RESEEDS: readonly Scenario[] = [...TAKEOVERS, ...FULL_DISKS];
+const BOTH_DEADLOCKED: readonly Fault[] = [
+  fault({ at: 5000, kind: 'applier-deadlocks', target: 1, forMs: 1 }),
+  fault({ at: 5000, kind: 'applier-deadlocks', target: 2, forMs: 1 }),
+];
+
+/** Scenarios in which appliers wait for the lock of a prepared XA transaction. */
+const DEADLOCKS: readonly Scenario[] = [
+  scenario(
+    'deadlocked-appliers',
+    'R1 and R2 are deadlocked, and are re-seeded in turn.',
+    BOTH_DEADLOCKED,
+    { clones: 2 },
+  ),
+  scenario(
+    'deadlocked-without-primary',
+    'R1 and R2 are deadlocked, and P dies before their repair.',
+    [...BOTH_DEADLOCKED, fault({ at: 6000, kind: 'kill', target: 0, forMs: 8000 })],
+  ),
+  ...['STOP REPLICA IO_THREAD', "'wiped'", 'CLONE INSTANCE'].flatMap((statement, index) =>
+    (['kill', 'operator-kill'] as const).map((kind) =>
+      scenario(
+        `deadlocked-${kind}-${index + 1}`,
+        `R1 and R2 are deadlocked, and ${kind === 'kill' ? 'P' : 'the operator'} dies after ${statement}.`,
+        [
+          ...BOTH_DEADLOCKED,
+          fault({ at: 5000, on: after(statement), kind, target: 0, forMs: 3000 }),
+        ],
+      ),
+    ),
+  ),
+];
+
+export const RESEEDS: readonly Scenario[] = [...TAKEOVERS, ...FULL_DISKS, ...DEADLOCKS];

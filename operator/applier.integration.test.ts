@@ -1,0 +1,178 @@
+import assert from 'node:assert/strict';
+import { beforeEach, test } from 'node:test';
+import { anotherPrimary, takeDown, waitUntilHealthy } from '../harness/cluster.ts';
+import type { TestMember } from '../harness/servers.ts';
+import {
+  cluster,
+  insertOn,
+  nothingLost,
+  observed,
+  operator,
+  primary,
+  replaceOperator,
+  replicas,
+  runningLoad,
+  watchEvents,
+  within,
+} from '../harness/testing/operator/shared-cluster.ts';
+import { slowTest } from '../testing/tiers.ts';
+import { rowsOn, sameEverywhere } from './testing/load.ts';
+import { valueOnEach } from './testing/root.ts';
+
+/* Tests the repair of replicas that cannot apply what the primary has logged. */
+
+const LIMIT = { timeout: 150_000 };
+
+/** Returns the operator's event messages since the current test began. */
+let texts: () => string;
+beforeEach(() => void (texts = watchEvents()));
+
+const countOf = (pattern: RegExp): number => texts().split(pattern).length - 1;
+
+/**
+ * Leaves the XA transaction `shelf` prepared, and both appliers waiting for its lock. The primary
+ * finds a row by `item`, but an applier searches by `site`, and so meets the locked row.
+ */
+async function deadlockAppliers(): Promise<void> {
+  await primary().run(
+    'DROP TABLE IF EXISTS holdfast.shelf',
+    'CREATE TABLE holdfast.shelf (site INT, item INT, n INT, KEY (site), KEY (item))',
+    'INSERT INTO holdfast.shelf VALUES (1, 2, 0), (1, 3, 0), (1, 4, 0), (2, 5, 0), (2, 6, 0)',
+    "XA START 'shelf'",
+    'UPDATE holdfast.shelf SET n = 30 WHERE item = 3',
+    "XA END 'shelf'",
+    "XA PREPARE 'shelf'",
+  );
+  await primary().run('UPDATE holdfast.shelf SET n = 4 WHERE item = 4');
+}
+
+const sums = async (): Promise<readonly number[]> =>
+  (await valueOnEach(cluster.members, 'SELECT SUM(n) FROM holdfast.shelf')).map(Number);
+
+const reseeded = (times: number): Promise<void> =>
+  within(60_000, `${times} re-seeds`, () => countOf(/ was re-seeded /) === times);
+
+async function failOver(): Promise<void> {
+  const old = primary();
+  await takeDown(cluster, old);
+  await anotherPrimary(operator, old.name);
+  cluster.down.delete(old.name);
+}
+
+test(
+  'two appliers that wait for a prepared XA transaction are re-seeded in turn, under load',
+  LIMIT,
+  async () => {
+    const load = await runningLoad();
+    await deadlockAppliers();
+    await primary().run("XA COMMIT 'shelf'");
+    await reseeded(2);
+    assert.match(texts(), /cannot apply replicated transactions: the applier is deadlocked/);
+    assert.match(texts(), /Re-seeding[^]* was re-seeded [^]*Re-seeding[^]* was re-seeded /);
+    assert.equal(countOf(/Re-seeding/), 2);
+    await waitUntilHealthy(operator);
+    await failOver();
+    await load.more();
+    await nothingLost(load);
+    assert.deepEqual(await sums(), [34, 34, 34]);
+  },
+);
+
+slowTest('a prepared XA transaction outlasts the re-seeds that it causes', LIMIT, async () => {
+  await deadlockAppliers();
+  await reseeded(2);
+  await waitUntilHealthy(operator);
+  await failOver();
+  await primary().run("XA COMMIT 'shelf'");
+  await waitUntilHealthy(operator);
+  await sameEverywhere(cluster.members);
+  assert.deepEqual(await sums(), [34, 34, 34]);
+});
+
+slowTest(
+  'with two deadlocked appliers, a failover waits for the old primary, and loses no write',
+  LIMIT,
+  async () => {
+    const old = primary();
+    await operator.stop();
+    await deadlockAppliers();
+    await old.run("XA COMMIT 'shelf'");
+    await insertOn(old, 'behind-the-deadlock');
+    await takeDown(cluster, old);
+    replaceOperator();
+    await within(30_000, 'the refusal', () =>
+      /cannot apply \(the applier is deadlocked.*Start the last primary/.test(texts()),
+    );
+    cluster.down.delete(old.name);
+    await reseeded(2);
+    await waitUntilHealthy(operator);
+    await sameEverywhere(cluster.members);
+    assert.deepEqual(await sums(), [34, 34, 34]);
+    for (const member of cluster.members)
+      assert.equal((await rowsOn(member)).get('behind-the-deadlock'), 1, member.name);
+  },
+);
+
+slowTest('no write is lost if the primary dies between the two re-seeds', LIMIT, async () => {
+  const load = await runningLoad();
+  await deadlockAppliers();
+  await primary().run("XA COMMIT 'shelf'");
+  await reseeded(1);
+  await primary().kill('SIGKILL');
+  await reseeded(2);
+  await load.more();
+  await nothingLost(load);
+  assert.deepEqual(await sums(), [34, 34, 34]);
+});
+
+slowTest(
+  'two appliers that fail at a multi-table DELETE are re-seeded in turn, under load',
+  LIMIT,
+  async () => {
+    const load = await runningLoad();
+    await primary().run(
+      'USE holdfast',
+      'CREATE TABLE parent (id INT PRIMARY KEY)',
+      'CREATE TABLE child (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE)',
+      'INSERT INTO parent VALUES (1), (2)',
+      'INSERT INTO child VALUES (1), (2)',
+      'DELETE p, c FROM parent p STRAIGHT_JOIN child c ON c.id = p.id WHERE p.id = 1',
+    );
+    await reseeded(2);
+    await nothingLost(load);
+    assert.deepEqual(
+      (await valueOnEach(cluster.members, 'SELECT SUM(id) FROM holdfast.child')).map(Number),
+      [2, 2, 2],
+    );
+  },
+);
+
+const applyingFor = (member: TestMember, ms: number): Promise<void> =>
+  within(20_000, 'a long wait', () => (observed(member).status?.applier.applyingMs ?? 0) > ms);
+
+test('an applier that waits for a client is not taken for deadlocked', LIMIT, async () => {
+  const [byRow, byTable] = replicas();
+  await primary().run('CREATE TABLE holdfast.open (id INT PRIMARY KEY)');
+  await sameEverywhere(cluster.members);
+  {
+    using rowReader = await byRow.connect('operator');
+    using tableReader = await byTable.connect('operator');
+    await rowReader.query('BEGIN');
+    await rowReader.query('SELECT * FROM holdfast.probe FOR SHARE');
+    await tableReader.query('LOCK TABLES holdfast.probe READ');
+    await primary().run(
+      "XA START 'open'",
+      'INSERT INTO holdfast.open VALUES (1)',
+      "XA END 'open'",
+      "XA PREPARE 'open'",
+    );
+    await insertOn(primary(), 'behind-a-reader');
+    await primary().run("XA COMMIT 'open'", 'DELETE FROM holdfast.open');
+    for (const member of [byRow, byTable]) {
+      await applyingFor(member, 2500);
+      assert.equal(observed(member).status?.applier.error, '', member.name);
+    }
+  }
+  await sameEverywhere(cluster.members);
+  assert.doesNotMatch(texts(), /deadlocked|Re-seeding/);
+});
