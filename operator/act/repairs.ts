@@ -136,7 +136,8 @@ export class Repairs {
     switch (action) {
       case 'rejoin':
         if (await killIfHung(context, member)) return;
-        return rejoin(context, task);
+        await rejoin(context, task);
+        return this.#endBackoffs();
       case 'reroute':
         return reroute(context, task, reason);
       case 'purge relay log':
@@ -162,6 +163,12 @@ export class Repairs {
         );
     }
     return action satisfies never;
+  }
+
+  /** Lets postponed repairs run now. They may have waited for a member that has just rejoined. */
+  #endBackoffs(): void {
+    for (const [member, past] of this.#past)
+      if (past.problem !== undefined) this.#past.set(member, { ...past, notBefore: -Infinity });
   }
 
   /**
