@@ -6,6 +6,7 @@ import { runCli } from '../../harness/cli.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
 import { testPrograms } from '../../harness/servers.ts';
 import { set, TestStack } from '../../harness/testing/stack.ts';
+import { DEADLOCK_APPLIERS } from '../../harness/testing/xa.ts';
 import { SLOW, waitFor } from '../../harness/wait.ts';
 import { requireRunning } from '../../platform/local/commands/running.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
@@ -119,6 +120,20 @@ test(
     const stack = await startStack(t);
     await breakAppliers(stack);
     await assertGap(stack, '2', t.signal);
+  },
+);
+
+slowTest(
+  'archiving resumes with a new full backup after a prepared XA transaction has deadlocked both appliers',
+  OPTIONS,
+  async (t) => {
+    const stack = await startStack(t);
+    await reseedBy(stack, async () => {
+      using root = await stack.connect();
+      for (const sql of [...DEADLOCK_APPLIERS, "XA COMMIT 'shelf'"]) await root.query(sql);
+      await root.query('INSERT INTO shop.parent SELECT SUM(n) FROM holdfast.shelf');
+    });
+    await assertGap(stack, '1,2,34', t.signal);
   },
 );
 

@@ -17,6 +17,10 @@ import {
   subtract,
   union,
 } from '../../common/gtid/set.ts';
+import {
+  APPLIER_DEADLOCK,
+  APPLIER_DEADLOCK_STATEMENT,
+} from '../../common/mysql/applier-deadlock.ts';
 import type { MemberDirectory } from '../../servers/mysql/files.ts';
 import { type PrivateMysqld, diskFull } from '../private-mysqld.ts';
 import { type Catalog, settingsOf } from '../repository/catalog.ts';
@@ -155,19 +159,31 @@ const lastErrorOf = (threads: 'worker' | 'coordinator'): string =>
   `(SELECT MAX(LAST_ERROR_MESSAGE) FROM ${APPLIER}_${threads} WHERE LAST_ERROR_NUMBER > 0)`;
 const ERROR = `SELECT COALESCE(${lastErrorOf('worker')}, ${lastErrorOf('coordinator')}) AS error`;
 
+const isDeadlocked = async (server: PrivateMysqld): Promise<boolean> =>
+  Number((await server.query(APPLIER_DEADLOCK_STATEMENT))[0]?.['deadlocked']) === 1;
+
+/** A replay fails if this many polls in a row show a deadlock, and no commit. */
+const DEADLOCK_POLLS = 20;
+
 async function applied(
   { server, directory, binlogs, report, signal }: Replay,
   gtids: GtidSet,
 ): Promise<void> {
+  let before: GtidSet = new Map();
+  let deadlockPolls = 0;
   for (;;) {
     signal.throwIfAborted();
     const executed = await executedOn(server);
     if (contains(executed, gtids)) return;
+    deadlockPolls =
+      contains(before, executed) && (await isDeadlocked(server)) ? deadlockPolls + 1 : 0;
+    before = executed;
     report(
       `applying binary logs: ${count(subtract(binlogs.gtids, executed))} transactions ` +
         'remaining',
     );
-    const error: unknown = (await server.query(ERROR))[0]?.['error'];
+    const error: unknown =
+      deadlockPolls < DEADLOCK_POLLS ? (await server.query(ERROR))[0]?.['error'] : APPLIER_DEADLOCK;
     if (typeof error === 'string' && saysDiskFull(error)) throw diskFull(directory);
     if (typeof error === 'string') {
       throw new Problem(`Applying an archived transaction failed: ${error.slice(0, 300)}`, {
