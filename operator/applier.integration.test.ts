@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { readFileSync, statSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeEach, test } from 'node:test';
 import { anotherPrimary, takeDown, waitUntilHealthy } from '../harness/cluster.ts';
 import type { TestMember } from '../harness/servers.ts';
@@ -15,6 +17,7 @@ import {
   watchEvents,
   within,
 } from '../harness/testing/operator/shared-cluster.ts';
+import { DEADLOCK_APPLIERS } from '../harness/testing/xa.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { rowsOn, sameEverywhere } from './testing/load.ts';
 import { valueOnEach } from './testing/root.ts';
@@ -29,22 +32,7 @@ beforeEach(() => void (texts = watchEvents()));
 
 const countOf = (pattern: RegExp): number => texts().split(pattern).length - 1;
 
-/**
- * Leaves the XA transaction `shelf` prepared, and both appliers waiting for its lock. The primary
- * finds a row by `item`, but an applier searches by `site`, and so meets the locked row.
- */
-async function deadlockAppliers(): Promise<void> {
-  await primary().run(
-    'DROP TABLE IF EXISTS holdfast.shelf',
-    'CREATE TABLE holdfast.shelf (site INT, item INT, n INT, KEY (site), KEY (item))',
-    'INSERT INTO holdfast.shelf VALUES (1, 2, 0), (1, 3, 0), (1, 4, 0), (2, 5, 0), (2, 6, 0)',
-    "XA START 'shelf'",
-    'UPDATE holdfast.shelf SET n = 30 WHERE item = 3',
-    "XA END 'shelf'",
-    "XA PREPARE 'shelf'",
-  );
-  await primary().run('UPDATE holdfast.shelf SET n = 4 WHERE item = 4');
-}
+const deadlockAppliers = (): Promise<void> => primary().run(...DEADLOCK_APPLIERS);
 
 const sums = async (): Promise<readonly number[]> =>
   (await valueOnEach(cluster.members, 'SELECT SUM(n) FROM holdfast.shelf')).map(Number);
@@ -176,3 +164,56 @@ test('an applier that waits for a client is not taken for deadlocked', LIMIT, as
   await sameEverywhere(cluster.members);
   assert.doesNotMatch(texts(), /deadlocked|Re-seeding/);
 });
+
+/**
+ * Fails over to a restarted replica whose relay log reuses an XA ID, and has the only surviving
+ * copy of a write.
+ * @param lostBytes how much of a further, unacknowledged transaction is missing from that log
+ */
+async function failOverAfterReuse(value: string, lostBytes: number): Promise<void> {
+  const [holder, other] = replicas();
+  const old = primary();
+  await operator.stop();
+  await other.run("STOP REPLICA IO_THREAD FOR CHANNEL ''");
+  await holder.run("STOP REPLICA SQL_THREAD FOR CHANNEL ''");
+  for (const suffix of ['1', '2'])
+    await old.run(
+      "XA START 'again'",
+      `INSERT INTO holdfast.probe (value) VALUES ('${value}-${suffix}')`,
+      "XA END 'again'",
+      "XA PREPARE 'again'",
+      "XA COMMIT 'again'",
+    );
+  await insertOn(old, value);
+  await insertOn(old, `${value}-tail`);
+  await takeDown(cluster, old);
+  await takeDown(cluster, holder);
+  const names = readFileSync(join(holder.dataDir, 'relay.index'), 'utf8').trim().split('\n');
+  const newest = join(holder.dataDir, names.at(-1) ?? '');
+  truncateSync(newest, statSync(newest).size - lostBytes);
+  cluster.down.delete(holder.name);
+  replaceOperator();
+  await insertOn(cluster.member(await anotherPrimary(operator, old.name)), `${value}-after`);
+  cluster.down.delete(old.name);
+  await waitUntilHealthy(operator, 60_000);
+  await sameEverywhere(cluster.members);
+  for (const member of cluster.members) {
+    const rows = await rowsOn(member);
+    const counts = ['-1', '-2', '', '-after'].map((suffix) => rows.get(value + suffix));
+    assert.deepEqual(counts, [1, 1, 1, 1], member.name);
+  }
+}
+
+test(
+  'a restarted replica keeps the writes that follow a reused XA ID in its relay log',
+  LIMIT,
+  () => failOverAfterReuse('reused', 0),
+);
+
+slowTest('a relay log with a reused XA ID may end within a transaction', LIMIT, () =>
+  failOverAfterReuse('partial', 31),
+);
+
+slowTest('a relay log with a reused XA ID may end within an event', LIMIT, () =>
+  failOverAfterReuse('torn', 10),
+);

@@ -69,7 +69,7 @@ prepare_start() {
   rm -f "$kill_request"
   # Crash recovery may commit part of this log, so it is not cut after this start.
   { binlog_state >"$recovery_mark" && sync "$recovery_mark"; } 2>/dev/null
-  restore_relay_index && reserve_relay_number || return 1
+  restore_relay_index && shield_relay_log && reserve_relay_number || return 1
   # A killed mysqld leaves unsynced relay logs. At its start, it durably records their GTIDs as
   # received, and would not request them again after a power loss.
   for log in "$data"/relay.[0-9]*; do [ ! -e "$log" ] || sync "$log" || return 1; done
@@ -93,6 +93,49 @@ restore_relay_index() {
   say "has an empty relay log index, which is rebuilt from the files"
   echo "$logs" | sort -t . -k 3 -n >"$data/relay.index.new" && sync "$data/relay.index.new" &&
     mv "$data/relay.index.new" "$data/relay.index"
+}
+
+# At its start, mysqld checks the newest relay log that has a transaction or a rotate event of the
+# source. 9.7.4 takes a reused XA ID for corruption, and would truncate acknowledged transactions.
+# So a newer log with only a rotate event is added, which mysqld checks instead.
+shield_relay_log() {
+  index=$data/relay.index
+  [ -e "$index" ] || index=$data/relay.index_crash_safe
+  # A log of up to 1 KiB may have only headers, and the newest larger one no whole transaction.
+  left=2
+  numbers=$(grep -a -o '[0-9][0-9]*$' "$index" 2>/dev/null | sort -n -r)
+  for number in $numbers; do
+    log=$data/relay.$number
+    [ -f "$log" ] || continue
+    if reuses_xa_id "$log"; then
+      say "keeps mysqld from truncating relay.$number, in which an XA ID is reused"
+      add_rotate_log "$log"
+      return $?
+    fi
+    [ "$(size_of "$log")" -le 1024 ] || left=$((left - 1))
+    [ $left -gt 0 ] || return 0
+  done
+}
+
+# Ignores the format ID, whose digits cannot be told from the checksum that follows them.
+reuses_xa_id() {
+  LC_ALL=C grep -a -o -E "XA (COMMIT|ROLLBACK) X'[0-9a-f]*',X'[0-9a-f]*'" "$1" |
+    cut -d ' ' -f 3 | sort | uniq -d | grep -q .
+}
+
+# add_rotate_log LOG: appends a relay log to `index`. It has the format description of LOG, and the
+# rotate event with which a source begins a connection.
+add_rotate_log() {
+  newest=$(tail -n 1 "$index" | grep -a -o '[1-9][0-9]*$') || return 1
+  added=$(printf 'relay.%06d' $((newest + 1)))
+  {
+    head -c $((4 + $(od -An -j 13 -N 4 -t u4 "$1"))) "$1" &&
+      # The header: time 0, type 4, server ID 2^32 - 1, 44 bytes, position 0, the flag "artificial".
+      printf '\000\000\000\000\004\377\377\377\377\054\000\000\000\000\000\000\000\040\000' &&
+      # A position and a file, which GTID auto-positioning ignores, and the event's CRC-32.
+      printf '\004\000\000\000\000\000\000\000binlog.000001\351\155\123\127'
+  } >"$data/$added" && { cat "$index" && echo "./$added"; } >"$index.new" &&
+    sync "$data/$added" "$index.new" "$data" && mv "$index.new" "$index"
 }
 
 # The applier's checkpoint can name the newest relay log, although a power loss has dropped all its

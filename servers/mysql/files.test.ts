@@ -259,6 +259,29 @@ for (const shell of SHELLS) {
       assert.equal(indexAfterStart('relay.index_crash_safe', ''), rebuilt);
     });
 
+    test('adds a relay log only if the newest one with transactions reuses an XA ID', () => {
+      const indexAfterStart = (...statements: readonly string[]): string => {
+        // The size of the first event is at offset 13.
+        const head = `${'x'.repeat(13)}\x13\0\0\0`.padEnd(2000, 'x');
+        writeFileSync(inData('relay.000008'), head + statements.join('\0'));
+        writeFileSync(inData('relay.000009'), 'headers');
+        writeFileSync(inData('relay.index'), './relay.000008\n./relay.000009\n');
+        run('prepare_start "$volume/statement"');
+        return readFileSync(inData('relay.index'), 'utf8');
+      };
+      const first = "XA COMMIT X'61',X'',1";
+      assert.equal(
+        indexAfterStart(first, "XA COMMIT X'62',X'',1"),
+        './relay.000008\n./relay.000009\n',
+      );
+      // The checksum after a statement can begin with a digit.
+      assert.equal(
+        indexAfterStart(first, "XA ROLLBACK X'61',X'',17"),
+        './relay.000008\n./relay.000009\n./relay.000010\n',
+      );
+      assert.equal(readFileSync(inData('relay.000010')).length, 67);
+    });
+
     test('reserves the number that precedes the newest relay log, and never lowers it', () => {
       for (const name of ['relay.000008', 'relay.000010', 'relay.000008']) {
         writeFileSync(inData(name), 'events');
