@@ -271,7 +271,13 @@ export class Archiver {
     const isOfSection = last !== undefined && !needsCopy(this.#archive.catalog);
     // Use the absolute age, because an incorrect clock may have dated the last backup in the
     // future.
-    const isFresh = isOfSection && Math.abs(Date.now() - last.takenAt) < COPY_EVERY_MS;
+    const isRecent = isOfSection && Math.abs(Date.now() - last.takenAt) < COPY_EVERY_MS;
+    // The last backup may be a copy of a replica that has since been found to differ.
+    const isFresh =
+      isRecent &&
+      !this.#follower.members.some(
+        ({ differedAt = 0 }) => last.takenAt < differedAt && differedAt < Date.now(),
+      );
     // Only a new full backup lets the binlogs since the last one be deleted from a full repository.
     const volume = this.#repositoryVolume;
     const freesSpace = !!volume?.warning && isWorthCopying(this.#archive.catalog, volume);

@@ -13,6 +13,7 @@ const IN_POD: ReadonlySet<string> = new Set([
   'mysql',
   'passwords',
   'switchover',
+  'verify',
   'pause',
   'resume',
   'failover',

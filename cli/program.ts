@@ -27,7 +27,7 @@ import { addTestingCommands } from './testing-commands.ts';
 function addHistory(program: Command): void {
   program
     .command('events')
-    .description('Show the recorded history of failovers, restarts and other events')
+    .description('Show the history of failovers, restarts and other events')
     .option(
       '--since <when>',
       'a duration such as 12h, or a time such as 08:42 (default: all)',
@@ -122,8 +122,12 @@ function addOperator(program: Command): void {
         podNames('mysql'),
       ),
     )
-    .option('--force', 'interrupt long statements and large transactions instead of refusing')
+    .option('--force', 'interrupt long writers instead of refusing, and skip pending comparisons')
     .action(does(async () => (await import('./operations/operate.ts')).switchover));
+  program
+    .command('verify')
+    .description('Check that all members have the same rows')
+    .action(does(async () => (await import('./operations/verify.ts')).verify));
   program
     .command('pause')
     .description('Pause automatic failover and repair, for maintenance')
@@ -142,6 +146,9 @@ function addOperator(program: Command): void {
     )
     .option('-y, --yes', 'do not prompt for confirmation')
     .action(does(async () => (await import('./operations/operate.ts')).failover));
+}
+
+function addDataAndSessions(program: Command): void {
   const data = program
     .command('data')
     .description('Resolve data that was written without binary logging');
@@ -339,6 +346,7 @@ export function createProgram(): Command {
   addConfigCommands(program);
   addCompletion(program);
   addOperator(program);
+  addDataAndSessions(program);
   addUpgradeCommand(program);
   addBackups(program);
   addTestingCommands(program);

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { OPERATOR_API, type Order } from '../common/deployment/operator-api.ts';
 import { Problem } from '../common/errors/problem.ts';
-import { LONG_WRITER_REFUSAL } from '../common/mysql/switchover.ts';
+import { COMPARISON_REFUSAL, LONG_WRITER_REFUSAL } from '../common/mysql/switchover.ts';
 import type { Installation } from './installation.ts';
 import type { Context } from './operation.ts';
 import type { Request } from './record.ts';
@@ -31,8 +31,8 @@ export const switchoverCommand = (to?: string, force = false): Order => ({
  * Runs a switchover as a step of a maintenance operation.
  * @returns the operator's summary
  * @throws Problem on failure. The error is retryable for up to ATTEMPTS attempts, because the cause
- * may only be a busy member that responded slowly. A refusal for a long writer pauses no write, and
- * does not count.
+ * may only be a busy member that responded slowly. A refusal for a long writer or a comparison
+ * pauses no write, and does not count.
  */
 export async function switchOver(
   installation: Pick<Installation, 'sendToOperator'>,
@@ -43,7 +43,9 @@ export async function switchOver(
     return (await installation.sendToOperator(switchoverCommand(to))).text;
   } catch (cause) {
     const { message } = cause as Error;
-    const isWaiting = message.includes(LONG_WRITER_REFUSAL);
+    const isWaiting = [LONG_WRITER_REFUSAL, COMPARISON_REFUSAL].some((text) =>
+      message.includes(text),
+    );
     const failedSwitchovers = (checkpoint.failedSwitchovers ?? 0) + (isWaiting ? 0 : 1);
     await save({ failedSwitchovers });
     await sleep(RETRY_MS, undefined, { signal });

@@ -1,6 +1,7 @@
 import { Mutex } from '../common/async/mutex.ts';
 import { acknowledgments, quorum } from '../common/mysql/members.ts';
 import type { Context } from './act/context.ts';
+import { PendingComparisons } from './compare/pending.ts';
 import { Journal, type OperatorEvent } from './journal.ts';
 import { ControlLoop } from './loop.ts';
 import { MemberControl } from './mysql/control.ts';
@@ -67,6 +68,7 @@ export function assemble({
     locks,
     watch,
     warmth: new WarmthMonitor(() => watch.known()),
+    comparisons: new PendingComparisons(members.map(({ name }) => name)),
     journal,
     tally,
     controls,

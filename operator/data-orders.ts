@@ -155,7 +155,7 @@ export function checkNotHeld(loop: ControlLoop, to: string | undefined): void {
   const { members } = loop.observe();
   const from = servingPrimary(members)?.name;
   const target = responding(members).find(({ name }) => name === to && name !== from);
-  if (target?.status.mark.state === 'discard') {
+  if (target !== undefined && ['discard', 'differs'].includes(target.status.mark.state)) {
     throw new RequestError(
       'RESEED_PENDING',
       `${target.name} is waiting to be re-seeded. Try again afterward.`,

@@ -58,6 +58,10 @@ export const EVENT_CODES = {
   RESEED_STARTED: info("CLONE has started to replace a member's data."),
   RESEED_COMPLETED: info("CLONE has replaced a member's data."),
   UNLOGGED_DATA: warning('A member may have data that is in no binary log, and is not re-seeded.'),
+  DATA_VERIFIED: info('A comparison of all tables has found the same rows on all members.'),
+  TABLES_VERIFIED: info('Tables that DDL has rebuilt have the same rows on all members.'),
+  DATA_DIFFERS: warning("A replica's rows differ from the primary's, so it is re-seeded."),
+  UNVERIFIED_PRIMARY: warning("The elected member may not have the last primary's rows."),
   DATA_KEEP_REQUESTED: warning('An administrator ran `holdfast data keep`.'),
   TABLE_CONVERTING: info('`holdfast data keep` converts a table to InnoDB.'),
   DATA_KEEP_COMPLETED: info(

@@ -95,8 +95,9 @@ export class ControlLoop {
   /** Returns the current observation of the cluster, without polling. */
   observe(): ClusterObservation {
     const own = { work: this.repairs.work, switchover: this.#switchover };
-    const { watch, warmth } = this.#context;
-    return this.#writers.addTo({ ...watch.observe(own), cold: warmth.cold });
+    const { watch, warmth, comparisons } = this.#context;
+    const { unverified } = comparisons;
+    return this.#writers.addTo({ ...watch.observe(own), cold: warmth.cold, unverified });
   }
 
   /**

@@ -4,6 +4,7 @@
  *
  * - loop.ts: the control loop, which polls (observe/), chooses an action (decide/) and runs it (act/)
  * - mysql/: sessions, leader election locks and SQL statements
+ * - compare/: compares the replicas' rows with the primary's
  * - diagnose/: blocked writes and replication lag, for the status and metrics
  * - history/: the durable record of events and failovers, for `holdfast events`
  * - scheduler/: keeps MySQL's scheduled events running on the primary

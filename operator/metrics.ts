@@ -1,6 +1,7 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { Expiry } from '../common/expiry/expiry.ts';
 import { count, subtract } from '../common/gtid/set.ts';
+import { comparisonGauges, type ComparisonView } from './compare/view.ts';
 import { decide } from './decide/decide.ts';
 import type { Situation } from './decide/decision.ts';
 import { highestRow } from './decide/epoch.ts';
@@ -42,6 +43,7 @@ export interface Snapshot {
   /** How long ago each member last responded, ms. */
   readonly lastContactMs: ReadonlyMap<string, number>;
   readonly expiries?: readonly Expiry[];
+  readonly comparison?: ComparisonView;
 }
 
 /** The operator's counters. `page` renders all metrics for Prometheus. */
@@ -81,6 +83,10 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     'Errant transactions saved in binary logs before a re-seed',
     ['member'],
   );
+  const differences = counter(
+    'data_differences_total',
+    "Times that a replica's rows were found to differ from the primary's",
+  );
   const gap = new Histogram({
     name: `${PREFIX}write_gap_seconds`,
     help: 'Time from the last response of the old primary until the new primary accepts writes',
@@ -96,6 +102,7 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     expiryGauges,
     volumeGauges,
     warmthGauges,
+    comparisonGauges,
   ].map((gauges) => gauges(registers));
   return {
     registry,
@@ -103,6 +110,7 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     switchover: () => switchovers.inc(),
     refusal: (situation) => refusals.inc({ situation }),
     reseed: (member) => reseeds.inc({ member }),
+    difference: () => differences.inc(),
     errantSaved: (member, transactions) => saved.inc({ member }, transactions),
     writeGap: (ms) => gap.observe(ms / 1000),
     page: () => {

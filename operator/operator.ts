@@ -3,11 +3,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { OPERATOR_API, operatorToken } from '../common/deployment/operator-api.ts';
 import { expiryViews } from '../common/expiry/expiry.ts';
+import type { HistoryEntry } from '../common/history/entry.ts';
 import { USERS } from '../common/names.ts';
 import { statusServer, type Page } from '../common/system/status-server.ts';
 import { encryptionBy } from '../mysql-client/connections/encryption.ts';
 import type { Context } from './act/context.ts';
 import { assemble } from './assemble.ts';
+import { Comparer } from './compare/comparer.ts';
+import type { Comparing } from './compare/orders.ts';
+import { Eligibility } from './compare/participants.ts';
+import { comparisonView } from './compare/view.ts';
 import { Diagnostics } from './diagnose/diagnostics.ts';
 import { killOrder } from './diagnose/kill.ts';
 import { locksOrder } from './diagnose/locks.ts';
@@ -93,7 +98,7 @@ export interface OperatorOptions {
 export function startOperator({ name, host, log, warmUpSeconds = 0 }: OperatorOptions): Operator {
   const { platform, passwords } = host;
   const access = accessOf(host);
-  const metrics: Metrics = createMetrics(() => snapshotOf({ context, loop, diagnostics, expiry }));
+  const metrics: Metrics = createMetrics(() => snapshotOf(parts));
   const isChanging = (): boolean => loop.isChangePending;
   const history = host.history && new OperatorHistory(name, host.history, log, isChanging);
   const { context, loop } = assemble({
@@ -112,28 +117,30 @@ export function startOperator({ name, host, log, warmUpSeconds = 0 }: OperatorOp
   const diagnostics = new Diagnostics(context);
   const sources = [...(host.certificates ?? []), accountPasswords(context, access)];
   const expiry = new ExpiryMonitor(sources, context.journal);
+  const eligibility = new Eligibility(context, loop, diagnostics);
+  const recall = async (): Promise<readonly HistoryEntry[]> =>
+    (await history?.recorder.read()) ?? [];
+  const comparer = new Comparer({ context, access, eligibility, recall });
+  const parts = { context, loop, diagnostics, expiry, comparer, eligibility };
   const stopped = new AbortController();
-  const hold = keepEventsRunning({ context, loop }, access, stopped.signal);
+  const { signal } = stopped;
+  const hold = keepEventsRunning({ context, loop }, access, signal);
   const server = statusServer({
-    pages: pagesOf({ name, host }, metrics, { context, loop, diagnostics, expiry, hold }),
+    pages: pagesOf({ name, host }, metrics, { ...parts, hold }),
     orders: {
-      ...ordersOf(context, loop),
+      ...ordersOf(context, loop, parts),
       [OPERATOR_API.kill]: killOrder(context, access),
       [OPERATOR_API.releaseEvents]: hold.release,
       [OPERATOR_API.locks]: locksOrder(platform.members, access),
     },
     token: operatorToken(passwords.operator),
   });
-  diagnostics.start(access, stopped.signal);
+  diagnostics.start(access, signal);
   const hasSpace = (member: string): boolean => diagnostics.hasSpace(member);
-  context.warmth.start(platform.members, {
-    ...access,
-    warmUpSeconds,
-    hasSpace,
-    signal: stopped.signal,
-  });
-  new LostGateways(context).start(access, stopped.signal);
-  void expiry.run(CLOCK, stopped.signal);
+  context.warmth.start(platform.members, { ...access, warmUpSeconds, hasSpace, signal });
+  comparer.start(signal);
+  new LostGateways(context).start(access, signal);
+  void expiry.run(CLOCK, signal);
   context.watch.start();
   const operator: Operator = {
     server,
@@ -162,12 +169,13 @@ const accessOf = ({ ca, allowPlaintext = false, passwords }: Host): Access => ({
   login: { user: USERS.operator, password: passwords.operator },
 });
 
-interface Dependencies extends Pick<Operator, 'context' | 'loop'> {
+interface Dependencies extends Comparing, Pick<Operator, 'loop'> {
   readonly diagnostics: Diagnostics;
   readonly expiry: ExpiryMonitor;
 }
 
-function snapshotOf({ context, loop, diagnostics, expiry }: Dependencies): Snapshot {
+function snapshotOf(parts: Dependencies): Snapshot {
+  const { context, loop, diagnostics, expiry } = parts;
   const observation = loop.observe();
   return {
     observation,
@@ -176,18 +184,21 @@ function snapshotOf({ context, loop, diagnostics, expiry }: Dependencies): Snaps
     paused: context.platform.paused(),
     lastContactMs: context.watch.lastContactMs(),
     expiries: expiry.expiries,
+    comparison: comparisonView(parts),
   };
 }
 
 function pagesOf(
   { name, host }: Pick<OperatorOptions, 'name' | 'host'>,
   metrics: Metrics,
-  { context, loop, diagnostics, expiry, hold }: Dependencies & { readonly hold: EventHold },
+  parts: Dependencies & { readonly hold: EventHold },
 ): Readonly<Record<string, Page>> {
+  const { context, loop, diagnostics, expiry, hold } = parts;
   const status = (): string =>
     JSON.stringify({
       ...statusOf(name, context, loop, (members) => diagnostics.diagnose(members)),
       expiries: expiryViews(expiry.expiries, Date.now()),
+      comparison: comparisonView(parts),
       ...(hold.isHeld() && { eventsHeld: true }),
       ...host.status?.(),
     });

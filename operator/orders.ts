@@ -3,19 +3,32 @@ import { RequestError } from '../common/errors/api-error.ts';
 import { count, formatGtidSet } from '../common/gtid/set.ts';
 import type { JsonResponse, Order } from '../common/system/status-server.ts';
 import type { Context } from './act/context.ts';
+import { finishPending, verify, type Comparing } from './compare/orders.ts';
 import { checkNotHeld, discard, keep, type DataOrder } from './data-orders.ts';
 import type { ControlLoop } from './loop.ts';
 import { runSwitchover, switchover } from './switchover.ts';
 
-/** The handlers of the administrator's commands, keyed by HTTP path. */
-export const ordersOf = (context: Context, loop: ControlLoop): Readonly<Record<string, Order>> => ({
+/**
+ * The handlers of the administrator's commands, keyed by HTTP path.
+ * @param comparing absent in the simulation, whose members have no rows
+ */
+export const ordersOf = (
+  context: Context,
+  loop: ControlLoop,
+  comparing?: Comparing,
+): Readonly<Record<string, Order>> => ({
   [OPERATOR_API.pause]: () => pause(context, loop),
   [OPERATOR_API.resume]: () => resume(context, loop),
-  [OPERATOR_API.switchover]: (body) => {
+  [OPERATOR_API.switchover]: async (body) => {
     const to = readText(body, 'to');
     const force = readText(body, 'force') === 'yes';
+    if (!force && comparing !== undefined) await finishPending(comparing, to);
     return runSwitchover(context, loop, { to, force, check: () => checkNotHeld(loop, to) });
   },
+  ...(comparing && {
+    [OPERATOR_API.verify]: (body: unknown) =>
+      verify(comparing, Number(readText(body, 'since')) || Date.now()),
+  }),
   [OPERATOR_API.keepData]: (body) => keep(context, loop, dataOrder(context, loop, body)),
   [OPERATOR_API.discardData]: (body) => discard(context, loop, dataOrder(context, loop, body)),
   [OPERATOR_API.failover]: (body) => failover(loop, readText(body, 'plan')),

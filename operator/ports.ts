@@ -114,6 +114,8 @@ export interface Tally {
   readonly switchover: () => void;
   readonly refusal: (situation: string) => void;
   readonly reseed: (member: string) => void;
+  /** Counts a replica whose rows were found to differ from the primary's. */
+  readonly difference: () => void;
   /** Counts the errant transactions that were saved in binary logs before a member's re-seed. */
   readonly errantSaved: (member: string, transactions: number) => void;
   /** Records the time from the old primary's last response until the new one accepts writes, ms. */

@@ -1,6 +1,7 @@
 import type { ExpiryView } from '../common/expiry/expiry.ts';
 import type { ServiceState } from '../common/health/layer-health.ts';
 import type { Durability } from '../common/mysql/durability.ts';
+import type { ComparisonView } from './compare/view.ts';
 import type { KeylessTable } from './decide/inspection.ts';
 import type { Applying } from './diagnose/applying.ts';
 import type { MemberDiagnosis } from './diagnose/diagnosis.ts';
@@ -81,6 +82,8 @@ export interface OperatorView {
   readonly keylessTables?: readonly KeylessTable[];
   /** The certificates and passwords that expire. Operators up to 0.5.0 omit it. */
   readonly expiries?: readonly ExpiryView[];
+  /** The comparison of the members' rows. Operators up to 0.6.0 omit it. */
+  readonly comparison?: ComparisonView;
   /** Set while a restore holds the scheduled events. */
   readonly eventsHeld?: true;
   /** On Kubernetes, the pods that fail their self-test. Operators up to 0.4.0 omit it. */

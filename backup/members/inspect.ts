@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../common/errors/problem.ts';
 import { type GtidSet, parseGtidSet } from '../../common/gtid/set.ts';
+import { waitersOf } from '../../common/mysql/waiters.ts';
 import { USERS } from '../../common/names.ts';
 import { type Member, Pool } from '../../mysql-client/connections/connections.ts';
 import { classify } from '../../mysql-client/errors.ts';
@@ -133,16 +134,6 @@ const SNAPSHOT_MS = 300_000;
 const WATCH_EVERY_MS = 250;
 
 /**
- * Builds a query that finds a session waiting for a metadata lock that the given connection holds.
- * On a replica, that session is the applier.
- */
-const waitingFor = (id: number): string => `SELECT 1 FROM performance_schema.metadata_locks held
-  JOIN performance_schema.threads owner ON owner.THREAD_ID = held.OWNER_THREAD_ID
-  JOIN performance_schema.metadata_locks wanted USING (OBJECT_TYPE, OBJECT_SCHEMA, OBJECT_NAME)
-  WHERE owner.PROCESSLIST_ID = ${id} AND held.LOCK_STATUS = 'GRANTED'
-    AND wanted.LOCK_STATUS = 'PENDING' LIMIT 1`;
-
-/**
  * Computes fingerprints of a member's data in one consistent snapshot. The snapshot ends early if
  * replicated DDL is waiting for the table being read, because the waiting DDL blocks replication
  * and all readers of the table.
@@ -197,7 +188,7 @@ const untilInTheWay = (
 ): Promise<void> =>
   inspect(watched, async (query) => {
     do await sleep(WATCH_EVERY_MS, undefined, { signal: watched.signal });
-    while (!mustGiveWay() && (await query(waitingFor(id))).length === 0);
+    while (!mustGiveWay() && (await query(waitersOf([id]))).length === 0);
   });
 
 /** Starts a consistent snapshot and returns its GTID set. Retries if a commit intervenes. */

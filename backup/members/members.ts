@@ -1,5 +1,6 @@
 import { type GtidSet, parseGtidSet } from '../../common/gtid/set.ts';
 import type { MemberAddress } from '../../common/mysql/members.ts';
+import { readMark } from '../../common/mysql/unlogged-mark.ts';
 import { DATABASE, EPOCH_CHANNEL, EPOCH_TABLE, USERS } from '../../common/names.ts';
 import { type Member, Pool } from '../../mysql-client/connections/connections.ts';
 import type { Encryption } from '../../mysql-client/connections/encryption.ts';
@@ -31,6 +32,8 @@ export interface OpenMember {
    * variantOf}.
    */
   readonly variant: string;
+  /** When a replica was last found to differ from this member, in Unix milliseconds; else 0. */
+  readonly differedAt?: number;
   readonly settings: ReplaySettings;
 }
 
@@ -71,14 +74,16 @@ async function poll(pool: Pool): Promise<OpenMember | undefined> {
   const row = sets[0]?.[0];
   const isPrimary = row?.['isPrimary'] === 1;
   if (row === undefined || (!isPrimary && row['receiver'] !== 'ON')) return undefined;
+  const [mark, uuid] = [typeof row['mark'] === 'string' ? row['mark'] : '', String(row['uuid'])];
   return {
     member: pool.member,
-    uuid: String(row['uuid']),
+    uuid,
     role: isPrimary ? 'primary' : 'replica',
     epoch: Number(row['epoch']),
     executed: parseGtidSet(String(row['executed'])),
     purged: parseGtidSet(String(row['purged'])),
     settings: settingsIn(row),
-    variant: variantOf(typeof row['mark'] === 'string' ? row['mark'] : '', String(row['uuid'])),
+    variant: variantOf(mark, uuid),
+    differedAt: Date.parse(readMark(mark, uuid).differedAt ?? '') || 0,
   };
 }

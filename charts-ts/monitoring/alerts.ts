@@ -16,6 +16,8 @@ import {
  * when every operator reports the outage, and not when just a standby is partitioned.
  */
 
+const WEEK_SECONDS = 7 * 24 * 3600;
+
 /** An alert of one installation. */
 export interface Alert {
   readonly name: string;
@@ -128,6 +130,21 @@ function memberAlerts({ namespace, minutes }: Scope): readonly Alert[] {
         `unless (${stopped} or ${contact} > ${minutes(1)})`,
       forSeconds: minutes(5),
       summary: '{{ $labels.member }} has a replication lag of {{ $value | humanizeDuration }}.',
+    },
+    {
+      name: 'HoldfastDataDiffered',
+      severity: 'warning',
+      // Uses the counter, because the repair can take less time than a scrape interval.
+      expr: `sum(increase(holdfast_operator_data_differences_total${selector(namespace)}[${minutes(60)}s])) > 0`,
+      forSeconds: 0,
+      summary: "A replica's rows differed from the primary's within the last hour.",
+    },
+    {
+      name: 'HoldfastDataNotVerified',
+      severity: 'warning',
+      expr: `max(${ofActiveOperator('holdfast_operator_data_verified_age_seconds', namespace)}) > ${WEEK_SECONDS}`,
+      forSeconds: minutes(5),
+      summary: 'No comparison of all members has finished for {{ $value | humanizeDuration }}.',
     },
     {
       name: 'HoldfastTableWithoutKey',

@@ -7,9 +7,11 @@ import {
 } from '../../common/deployment/operator-api.ts';
 import { withShard } from '../../common/errors/hints.ts';
 import { Problem } from '../../common/errors/problem.ts';
+import { COMPARISON_REFUSAL } from '../../common/mysql/switchover.ts';
 import { EXIT, print, UsageError, type Where } from '../../common/terminal/command.ts';
 import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
+import { plainProgress } from '../../common/terminal/progress.ts';
 import { switchoverCommand } from '../../maintenance/switchover.ts';
 import { healthProblems } from '../../platform/status/health.ts';
 import { statusLines } from '../../platform/status/status-lines.ts';
@@ -77,11 +79,22 @@ async function sendToOperator(where: Where, request: Order): Promise<number> {
   return EXIT.ok;
 }
 
-/** `holdfast switchover`: has the operator promote a replica to primary. */
-export const switchover = (
+/** `holdfast switchover`: has the operator promote a replica, once rebuilt tables are compared. */
+export async function switchover(
   where: Where & { readonly force?: boolean },
   member?: string,
-): Promise<number> => sendToOperator(where, switchoverCommand(member, where.force));
+): Promise<number> {
+  const progress = plainProgress((line) => process.stderr.write(`${line}\n`));
+  for (;;) {
+    try {
+      return await sendToOperator(where, switchoverCommand(member, where.force));
+    } catch (error) {
+      const [, left] = (error as Error).message.split(`${COMPARISON_REFUSAL}: `);
+      if (left === undefined) throw error;
+      progress.busy('comparing rebuilt tables first', left);
+    }
+  }
+}
 
 /** `holdfast pause`: suspends automatic failover and repair. */
 export const pause = (where: Where): Promise<number> =>

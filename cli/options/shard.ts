@@ -21,6 +21,7 @@ export const FOR_ONE_SHARD: ReadonlySet<string> = new Set([
   'account list',
   'account rotate',
   'switchover',
+  'verify',
   'pause',
   'resume',
   'failover',

@@ -40,6 +40,7 @@ const COMMANDS: Readonly<Record<Scope, readonly string[]>> = {
     'account list',
     'account rotate',
     'switchover',
+    'verify',
     'upgrade-mysql',
     'pause',
     'resume',

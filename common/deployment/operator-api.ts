@@ -19,6 +19,11 @@ export const OPERATOR_API = {
    * the failover, unless the cluster's state has changed since the offer.
    */
   failover: '/failover',
+  /**
+   * Compares the rows of all members. Responds within seconds with a {@link Verification}. Repeat the
+   * request with its `{ "since": … }` until the comparison has ended.
+   */
+  verify: '/verify',
   /** Ends a client session: `{ "member": "mysql-0", "session": 42 }`. */
   kill: '/kill',
   /** Reads the members' transactions and locks, for `holdfast sessions`. Changes nothing. */
@@ -54,6 +59,14 @@ export interface Order {
 export interface OperatorResponse {
   readonly text: string;
   readonly [more: string]: unknown;
+}
+
+/** The progress or the result of a comparison of all members. */
+export interface Verification extends OperatorResponse {
+  /** `failed`: a replica differs, or could not be compared. */
+  readonly state: 'running' | 'waiting' | 'equal' | 'failed';
+  /** Identifies the comparison in the next request. */
+  readonly since: number;
 }
 
 /** A proposed failover with data loss, which an administrator must confirm. */

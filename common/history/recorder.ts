@@ -58,6 +58,12 @@ export class Recorder {
     return (this.#writing = this.#writing.then(() => this.#write()));
   }
 
+  /** Reads the history as it is stored now. It is empty if that fails. */
+  async read(): Promise<readonly HistoryEntry[]> {
+    await (this.#writing = this.#writing.then(() => this.#write({ evenIfEmpty: true })));
+    return this.#stored ?? [];
+  }
+
   #schedule(dueAt: number): void {
     if (dueAt >= this.#dueAt) return;
     this.#dueAt = dueAt;
@@ -71,9 +77,9 @@ export class Recorder {
     this.#timer = setTimeout(attempt, Math.max(0, dueAt - performance.now())).unref();
   }
 
-  async #write(): Promise<void> {
+  async #write({ evenIfEmpty = false } = {}): Promise<void> {
     const batch = this.#queue.splice(0);
-    if (batch.length === 0) return;
+    if (batch.length === 0 && !evenIfEmpty) return;
     this.#wroteAt = performance.now();
     try {
       this.#stored = await this.#options.update((stored) =>

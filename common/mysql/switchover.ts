@@ -18,3 +18,6 @@ export const FINISH_MS = 2000;
 
 /** Begins the operator's refusal of a switchover that a long writer prevents. Writes did not pause. */
 export const LONG_WRITER_REFUSAL = 'The switchover was refused without a pause';
+
+/** Begins the refusal of a switchover that can be repeated at once. Writes did not pause. */
+export const COMPARISON_REFUSAL = 'The switchover waits for the comparison of rebuilt tables';

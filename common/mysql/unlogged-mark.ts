@@ -16,9 +16,10 @@ export interface UnloggedMark {
    * - `held`: the member is not re-seeded until an administrator decides.
    * - `keep`: an administrator chose to keep the data, and not all members have the data yet.
    * - `discard`: an administrator allows the re-seed.
+   * - `differs`: a comparison has found other rows than the primary's. The member is re-seeded.
    * - `none`: there is nothing to resolve.
    */
-  readonly state: 'none' | 'held' | 'keep' | 'discard';
+  readonly state: 'none' | 'held' | 'keep' | 'discard' | 'differs';
   /** Completes the sentence "It may have data that the other members lack: …". */
   readonly cause: string;
   /** server_uuid of the member on which the data was written. */
@@ -33,6 +34,11 @@ export interface UnloggedMark {
    * replication cannot transfer.
    */
   readonly generation: string;
+  /**
+   * When a replica was last found to differ from this member, in ISO 8601 format. An older full
+   * backup may have that replica's rows.
+   */
+  readonly differedAt?: string;
 }
 
 /** The mark of a member that never had unlogged data. */
@@ -50,18 +56,18 @@ export const NO_MARK: UnloggedMark = {
  */
 export const FOREIGN_ROWS = 'rows were found in tables that are not InnoDB';
 
-const STATES: readonly UnloggedMark['state'][] = ['none', 'held', 'keep', 'discard'];
+const STATES: readonly UnloggedMark['state'][] = ['none', 'held', 'keep', 'discard', 'differs'];
 const SEPARATOR = '|';
 const CAUSE_LENGTH = 300;
 
 /** Durably records on a member whether that member may have data that bypassed the binlog. */
 export async function writeMark(
   control: { readonly writePromise: (setting: string) => Promise<unknown> },
-  { state, origin, seen, generation, cause }: UnloggedMark,
+  { state, origin, seen, generation, cause, differedAt }: UnloggedMark,
 ): Promise<void> {
   // Sanitize the cause, because it includes an account name, which may contain any character.
   const plain = cause.replaceAll(/[^\w @.,:%()-]/g, '_').slice(0, CAUSE_LENGTH);
-  const text = [state, origin, seen, generation, plain].join(SEPARATOR);
+  const text = [state, origin, seen, generation, plain].concat(differedAt ?? []).join(SEPARATOR);
   await control.writePromise(`SOURCE_SSL_CAPATH = '${text}'`);
 }
 
@@ -71,16 +77,17 @@ export async function writeMark(
  */
 export function readMark(text: string, serverUuid: string, isGivenUp = false): UnloggedMark {
   if (text === '') return NO_MARK;
-  const [stored, origin = '', seen = '', generation = '', cause = ''] = text.split(SEPARATOR);
+  const [stored, origin = '', seen = '', generation = '', cause = '', differedAt] =
+    text.split(SEPARATOR);
   const state = STATES.find((one) => one === stored) ?? 'held';
-  const mark = { state, origin, seen, generation, cause };
+  const mark = { state, origin, seen, generation, cause, ...(differedAt && { differedAt }) };
   // A member that restarts after a failed CLONE has a new server UUID, but still its own mark.
   const isOwn = isSameLineage(origin, serverUuid) || (state === 'discard' && isGivenUp);
   if (isOwn) return { ...mark, origin: serverUuid };
   // The mark was copied from another member by CLONE. Drop its timestamp, which is from that
   // member's clock.
   const copy = { ...mark, seen: '' };
-  if (state === 'none' || state === 'keep') return copy;
+  if (state === 'none' || state === 'keep' || state === 'differs') return copy;
   // Clear the mark if its cause was non-InnoDB rows on the donor, because CLONE does not copy those
   // rows. Otherwise set the state to `held`, which protects the data until an administrator
   // decides. Even `discard` becomes `held`, because the administrator agreed to wipe only the

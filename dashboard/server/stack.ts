@@ -315,12 +315,13 @@ export class WatchedStack {
   }
 
   #operatorNews(): DashboardEvent & { kind: 'operator' } {
-    // Omit three lists from the operator's status. `members` and `events` are published separately,
-    // and the dashboard does not use `keylessTables`.
+    // Omit parts of the operator's status. `members` and `events` are published separately, and
+    // the dashboard uses neither `keylessTables` nor `comparison`.
     const {
       members: _members,
       events: _events,
       keylessTables: _tables,
+      comparison: _comparison,
       decision,
       ...view
     } = this.#operator ?? {};

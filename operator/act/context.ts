@@ -1,4 +1,5 @@
 import type { Mutex } from '../../common/async/mutex.ts';
+import type { PendingComparisons } from '../compare/pending.ts';
 import type { Failover } from '../decide/decision.ts';
 import type { Journal } from '../journal.ts';
 import type { MemberControl } from '../mysql/control.ts';
@@ -15,6 +16,7 @@ export interface Context {
   readonly locks: Locks;
   readonly watch: ClusterWatch;
   readonly warmth: WarmthMonitor;
+  readonly comparisons: PendingComparisons;
   readonly journal: Journal;
   readonly tally: Tally;
   /** The interface for running statements on each member, keyed by member name. */

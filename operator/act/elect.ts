@@ -5,6 +5,7 @@ import { responding, type ReachableMember } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import { planHandOver, seriesModel } from '../decide/series.ts';
+import { differs } from '../decide/unlogged.ts';
 import { whyNoWitnesses } from '../decide/witness.ts';
 import { controlOf, RefusedError, type Context } from './context.ts';
 import { demote } from './demote.ts';
@@ -47,12 +48,13 @@ export async function elect(context: Context, plan: Failover, fenced: Fenced): P
   const { prefer, accept } = plan;
   const model = accept === undefined ? seriesModel(context.watch.known(), prefer) : undefined;
   const { cold } = context.warmth;
+  const { unverified } = context.comparisons;
   let { members } = fenced;
   let helpAt = began + SLOW_MS;
   for (;;) {
     if (accept === undefined) requireWitnesses(context, members);
     const stuck = progress.stuck(clock.now());
-    const election = chooseWinner(members, { prefer, model, accept, stuck, cold });
+    const election = chooseWinner(members, { prefer, model, accept, stuck, cold, unverified });
     if (election.kind === 'refused') {
       members = await revealHungCommits(context, members, election);
       continue;
@@ -128,7 +130,7 @@ async function revealHungCommits(
  * commit would never be acknowledged
  */
 function confirm(
-  { clock, watch, journal }: Context,
+  { clock, watch, journal, comparisons }: Context,
   winner: Promotion,
   reason: string,
   began: number,
@@ -138,6 +140,15 @@ function confirm(
     journal.note('PRIMARY_ELECTED', `${name} elected as the new primary: ${reason}`, {
       durationMs: clock.now() - began,
     });
+    if (differs(winner.status) || comparisons.unverified.includes(name)) {
+      journal.warn(
+        'UNVERIFIED_PRIMARY',
+        `${name} is not known to have the same rows as the last primary: ` +
+          (differs(winner.status)
+            ? winner.status.mark.cause
+            : 'a comparison after DDL was pending'),
+      );
+    }
     return winner;
   }
   const away = watch.known().filter(({ contact }) => contact.kind !== 'answers');

@@ -48,6 +48,7 @@ export async function holdIfNeeded(context: Context, member: string): Promise<Me
 async function hold(context: Context, member: string, mark: UnloggedMark): Promise<void> {
   const control = controlOf(context, member);
   await writeMark(control, mark);
+  if (mark.state === 'none') return;
   const remedy = remedyFor(member, await control.status());
   context.journal.warn(
     'UNLOGGED_DATA',

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { NO_MARK } from '../../common/mysql/unlogged-mark.ts';
 import { chooseWinner, type ElectionOptions } from './election.ts';
 import { fenced } from './fixtures.ts';
 import type { ReachableMember } from './observation.ts';
 
+const DIFFERS = { mark: { ...NO_MARK, state: 'differs' } } as const;
 const BROKEN = { running: false, error: 'Duplicate entry' };
 /**
  * Builds mysql-0 as a former primary with an errant transaction (one that the new primary, mysql-1,
@@ -28,6 +30,28 @@ const CASES: readonly (readonly [
   expected: string | RegExp,
   options?: ElectionOptions,
 ])[] = [
+  [
+    'a member with a pending comparison loses a tie, even to a cold one',
+    [follower(0, 4), follower(2, 4)],
+    'mysql-2',
+    { unverified: ['mysql-0'], cold: ['mysql-2'] },
+  ],
+  [
+    'a member that differs loses a tie, even if it is preferred',
+    [fenced(1, DIFFERS), fenced(2)],
+    'mysql-2',
+    { prefer: 'mysql-1' },
+  ],
+  [
+    'a member that differs waits for one that has received the same transactions',
+    [fenced(1, { received: '0:1-11' }), fenced(2, { ...DIFFERS, executed: '0:1-11' })],
+    new RegExp(BACKLOG),
+  ],
+  [
+    'a member that differs wins if no other has every transaction',
+    [fenced(1, { received: '0:1-11' }), fenced(2, { ...DIFFERS, executed: '0:1-12' })],
+    'mysql-2',
+  ],
   ['a cold member loses a tie', [follower(0, 4), follower(2, 4)], 'mysql-2', { cold: ['mysql-0'] }],
   [
     'a cold member with more transactions wins',

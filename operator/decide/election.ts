@@ -14,6 +14,7 @@ import { hasBadDisk } from './disk.ts';
 import { everything, type ReachableMember } from './observation.ts';
 import { counts } from './quorum.ts';
 import { isSameSeries, type VersionedMember } from './series.ts';
+import { differs } from './unlogged.ts';
 
 type Members = readonly ReachableMember[];
 
@@ -38,6 +39,8 @@ export interface ElectionOptions {
   readonly stuck?: readonly string[];
   /** Members whose buffer pools are colder than another's. They lose a tie. */
   readonly cold?: readonly string[];
+  /** Members on which a rebuilt table has not been compared yet. They lose a tie too. */
+  readonly unverified?: readonly string[];
   /** The member to elect after an administrator has accepted data loss. */
   readonly accept?: string | undefined;
 }
@@ -98,11 +101,18 @@ export function chooseWinner(members: Members, options: ElectionOptions = {}): E
   const complete = voters
     .filter(isEligible)
     .filter(({ status }) => fenced.every((other) => contains(status.executed, everything(other))));
-  if (complete.length > 0) return bestOf(complete, fenced, options);
   const applying = voters.filter((member) => count(leftToApply(member)) > 0);
   const waiting = applying.filter(
     ({ name, status }) => status.applier.error === '' && !stuck.includes(name),
   );
+  // A member whose rows are known to differ does not win only by applying its relay log sooner.
+  const isBetter = (member: ReachableMember): boolean =>
+    isEligible(member) &&
+    !differs(member.status) &&
+    complete.every(
+      ({ status }) => differs(status) && contains(everything(member), status.executed),
+    );
+  if (complete.length > 0 && !waiting.some(isBetter)) return bestOf(complete, fenced, options);
   if (waiting.length > 0) return waitFor(waiting);
   const election = byEpoch(voters, fenced, options);
   const slow = applying.filter(({ status }) => isApplying(status));
@@ -191,24 +201,28 @@ function withWholeHistory(contenders: Members): Members {
  * Breaks a tie between candidates for primary. A member whose disk hangs or fails comes last. Otherwise, in
  * order of priority, prefers a member that:
  * 1. has not purged binary logs that another member still needs;
- * 2. runs the same MySQL release series, such as 8.4, as the member `model`;
- * 3. is named by `prefer`;
- * 4. has no data that was written without binary logging;
- * 5. is already partly promoted (`super_read_only` is off);
- * 6. is not `cold`.
+ * 2. is not known to have other rows than the last primary;
+ * 3. runs the same MySQL release series, such as 8.4, as the member `model`;
+ * 4. is named by `prefer`;
+ * 5. has no data that was written without binary logging;
+ * 6. is already partly promoted (`super_read_only` is off);
+ * 7. is not `unverified`;
+ * 8. is not `cold`.
  */
 function bestOf(equals: Members, fenced: Members, options: ElectionOptions): Election {
-  const { prefer, model, cold = [] } = options;
+  const { prefer, model, cold = [], unverified = [] } = options;
   const servesAll = ({ status }: ReachableMember): boolean =>
     fenced.every((other) => contains(everything(other), status.purged));
   const rank = (member: ReachableMember): number =>
-    (hasBadDisk(member) ? 32 : 0) +
-    (servesAll(member) ? 0 : 16) +
+    (hasBadDisk(member) ? 64 : 0) +
+    (servesAll(member) ? 0 : 32) +
+    (differs(member.status) ? 16 : 0) +
     (isSameSeries(member, model ?? member) ? 0 : 8) +
     (member.name === prefer ? 0 : 4) +
     (member.status.mark.state === 'none' ? 0 : 2) +
     (member.status.superReadOnly ? 1 : 0) +
-    (cold.includes(member.name) ? 0.5 : 0);
+    (unverified.includes(member.name) ? 0.5 : 0) +
+    (cold.includes(member.name) ? 0.25 : 0);
   const [first, ...others] = [...equals].sort((a, b) => rank(a) - rank(b));
   if (first === undefined) {
     return {

@@ -76,6 +76,7 @@ function describeMark(
   if (state === 'keep' && generation === primary.status.mark.generation) {
     return name === primary.name ? [`the data of ${name} is being copied to all members`] : [];
   }
+  if (state === 'differs') return [`${name} serves no reads until it is re-seeded: ${cause}`];
   if (state === 'discard' && name !== primary.name) return [`${name} is marked for a re-seed`];
   if (!isHeld(status) && state !== 'discard') return [];
   const where = origin === status.serverUuid ? '' : 'it is a copy of a member on which ';

@@ -88,8 +88,8 @@ function recording(member: ReachableMember): readonly Repair[] {
 }
 
 /**
- * Plans the next step of `holdfast data keep` or `holdfast data discard`. Members are re-seeded one
- * at a time, so that the other replica can acknowledge commits meanwhile.
+ * Plans the next step of `holdfast data keep` or `holdfast data discard`, or the repair of a replica
+ * that differs. Members are re-seeded one at a time, so that the other replica can acknowledge commits meanwhile.
  */
 function decisionRepairs(
   members: readonly MemberObservation[],

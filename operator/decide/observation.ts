@@ -248,6 +248,8 @@ export interface ClusterObservation {
   readonly outdated: readonly string[];
   /** Replicas whose buffer pools are noticeably colder than another replica's. */
   readonly cold?: readonly string[];
+  /** Replicas on which a table that DDL has rebuilt has not been compared with the primary's yet. */
+  readonly unverified?: readonly string[];
   /**
    * How long a quorum has been reachable with every reachable member offline and read-only, as
    * after a restart of the whole cluster. Undefined once a member accepts clients.

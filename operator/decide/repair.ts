@@ -9,6 +9,7 @@ import {
   type MemberStatus,
 } from './observation.ts';
 import { hasFailedSync, isSyncing, whyImproveRoute, whyLeaveProxy } from './sync-proxy.ts';
+import { differs } from './unlogged.ts';
 import { isInItsMode } from './witness.ts';
 
 /**
@@ -129,7 +130,9 @@ function isAcknowledgmentLost(
 
 function repairOfReplica(member: ReachableMember, primary: ReachableMember): readonly Repair[] {
   const { name, status } = member;
-  const reason = whyRejoin(member, primary);
+  // A replica that differs stays offline, and `integrity.ts` re-seeds one at a time.
+  const asIfOpen = differs(status) ? { ...member, status: { ...status, offline: false } } : member;
+  const reason = whyRejoin(asIfOpen, primary);
   if (reason !== undefined) return [{ member: name, action: 'rejoin', reason }];
   const failure = whyLeaveProxy(member, primary);
   if (failure !== undefined) return [{ member: name, action: 'reroute', reason: failure }];

@@ -151,3 +151,18 @@ test('a switchover prefers a warm replica, unless a rollout has yet to restart i
   assert.equal(preferred({ cold: ['mysql-1'] }), 'mysql-2');
   assert.equal(preferred({ cold: ['mysql-1'], outdated: ['mysql-2'] }), 'mysql-1');
 });
+
+test('only an unforced switchover waits for a pending comparison, and all prefer a verified replica', () => {
+  const preferred = (rest: Parameters<typeof cluster>[1]) => {
+    const plan = decide(cluster([primary(0), member(1), member(2)], rest));
+    return plan.kind === 'failover' && plan.prefer;
+  };
+  const both = ['mysql-1', 'mysql-2'];
+  assert.equal(preferred({ switchover: { to: undefined }, unverified: both }), false);
+  assert.equal(
+    preferred({ switchover: { to: undefined, force: true }, unverified: both }),
+    'mysql-1',
+  );
+  assert.equal(preferred({ leaving: ['mysql-0'], unverified: both }), 'mysql-1');
+  assert.equal(preferred({ leaving: ['mysql-0'], unverified: ['mysql-1'] }), 'mysql-2');
+});

@@ -1,6 +1,7 @@
 import { contains, count, EMPTY_GTID_SET, subtract } from '../../common/gtid/set.ts';
 import { acknowledgments } from '../../common/mysql/members.ts';
 import { backlogOf } from './backlog.ts';
+import { whyIncomparable } from './comparable.ts';
 import type { Decision } from './decision.ts';
 import { describeFileErrors, hasBadDisk, hasFileErrors, isFailing } from './disk.ts';
 import { responding, type ReachableMember, type ClusterObservation } from './observation.ts';
@@ -47,12 +48,16 @@ export function planSwitchover(
   return handOver(observation, primary, { situation: 'failing', to: undefined, reason });
 }
 
-/** Prefers members that are already updated, then those without unlogged data, then warm ones. */
+/**
+ * Prefers members that are known to have the primary's rows, then those that are already updated,
+ * then those without unlogged data, then warm ones.
+ */
 function bestOf(
   members: readonly ReachableMember[],
-  { outdated, cold = [] }: ClusterObservation,
+  { outdated, cold = [], unverified = [] }: ClusterObservation,
 ): readonly ReachableMember[] {
   const rank = ({ name, status }: ReachableMember): number =>
+    (unverified.includes(name) ? 8 : 0) +
     (outdated.includes(name) ? 4 : 0) +
     (status.mark.state === 'none' ? 0 : 2) +
     (cold.includes(name) ? 1 : 0);
@@ -94,7 +99,8 @@ function handOver(
       missing <= MAY_LACK &&
       (missing === 0 || (member.status.applier.applyingMs ?? 0) <= MAY_APPLY_MS) &&
       hears(member, primary) &&
-      whyRejoin(member, primary) === undefined
+      whyRejoin(member, primary) === undefined &&
+      !awaitsComparison(observation, member, primary)
     );
   };
   // The best replicas are chosen first. Otherwise a worse one would win by applying `committed` a
@@ -106,7 +112,7 @@ function handOver(
   if (prefer === undefined) {
     const waiting =
       `waiting until ${to ?? 'a replica'} is not shutting down, replicates from ${from}, ` +
-      'lacks at most ' +
+      'has no comparison pending, lacks at most ' +
       `${MAY_LACK} transactions and is not applying a large one`;
     return { kind: 'wait', situation, reason: `${reason}; ${waiting}` };
   }
@@ -145,6 +151,17 @@ export function isDispensable(members: ClusterObservation['members'], primary: s
   const verdict = mayFence(members, primary);
   return verdict.kind === 'may' && !verdict.drain;
 }
+
+/** Only a switchover that an administrator has requested, and not forced, waits for a comparison. */
+const awaitsComparison = (
+  { switchover, leaving, unverified = [] }: ClusterObservation,
+  member: ReachableMember,
+  primary: ReachableMember,
+): boolean =>
+  switchover?.force !== true &&
+  !leaving.includes(primary.name) &&
+  unverified.includes(member.name) &&
+  whyIncomparable(member, primary) === undefined;
 
 const isForced = ({ switchover, members }: ClusterObservation, primary: string): boolean =>
   switchover?.force === true && isDispensable(members, primary);

@@ -23,8 +23,12 @@ export const isHeld = ({ mark }: MemberStatus): boolean =>
 export const isProtected = (member: MemberStatus, primary: MemberStatus): boolean =>
   isHeld(member) && member.mark.origin !== primary.serverUuid;
 
-/** Whether an administrator's `data keep` or `data discard` requires a re-seed of the member. */
+/** Whether a comparison has found that the member's rows differ from the primary's. */
+export const differs = ({ mark }: MemberStatus): boolean => mark.state === 'differs';
+
+/** Whether a difference, `data keep` or `data discard` requires a re-seed of the member. */
 export function mustBeCopied(member: MemberStatus, primary: MemberStatus): boolean {
+  if (differs(member)) return true;
   const { generation } = primary.mark;
   const isOtherGeneration = generation !== '' && member.mark.generation !== generation;
   return member.mark.state === 'discard' || (isOtherGeneration && !isProtected(member, primary));
@@ -57,9 +61,12 @@ export function markFor(
   // Cancel a pending `holdfast data discard` if the member has become the primary. The request is
   // stored in the member's data, so every clone of this primary would inherit the request, and be
   // re-seeded again endlessly.
-  if (mark.state === 'discard' && !readOnly && row?.serverUuid === serverUuid) {
+  const isPrimary = !readOnly && row?.serverUuid === serverUuid;
+  if (mark.state === 'discard' && isPrimary) {
     return { ...held, cause: 'a failover promoted it before its data was discarded' };
   }
+  // Clients have now seen its rows, so the other members must follow.
+  if (mark.state === 'differs' && isPrimary) return { ...mark, state: 'none' };
   if (inspection?.serverUuid !== serverUuid) return undefined;
   const { bypass, foreignTables } = inspection;
   if (bypass !== undefined && bypass.at > mark.seen) {

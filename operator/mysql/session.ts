@@ -102,6 +102,8 @@ export interface SessionOptions {
   readonly deadlineMs: number;
   /** Returns extra time for a slow member, which is added to the login and statement timeouts. */
   readonly graceMs?: () => number;
+  /** Allows several statements in one query, whose result is then a list of their results. */
+  readonly multipleStatements?: boolean;
 }
 
 /**
@@ -141,7 +143,7 @@ export const cloneTls = (recipient: Endpoint, donor: Endpoint): string =>
   `REQUIRE ${canEncrypt(recipient, donor) ? 'SSL' : 'NO SSL'}`;
 
 async function attempt(
-  { member, login, via, deadlineMs, graceMs = () => 0 }: SessionOptions,
+  { member, login, via, deadlineMs, graceMs = () => 0, multipleStatements = false }: SessionOptions,
   encryption: Encryption | undefined,
 ): Promise<AdminSession> {
   const port = via === 'admin' ? member.adminPort : member.port;
@@ -152,6 +154,7 @@ async function attempt(
     connectTimeout: 0,
     enableKeepAlive: true,
     keepAliveInitialDelay: KEEP_ALIVE_MS,
+    multipleStatements,
     dateStrings: true,
     supportBigNumbers: true,
     ...driverOptions(encryption),

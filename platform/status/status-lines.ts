@@ -42,6 +42,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
       ...lastFailoverLines(status.lastFailover),
       ...durabilityLines(operator),
       ...(operator?.members ?? []).flatMap(syncLines),
+      ...comparisonLines(operator),
       ...backupLines(status),
       ...flowLines(status),
       ...migrationLines(status.migration),
@@ -154,12 +155,26 @@ function syncLines({ name, relayLogSync }: MemberView): readonly string[] {
   ];
 }
 
+const ago = (iso: string): string => `${duration(Math.max(0, Date.now() - Date.parse(iso)))} ago`;
+
+/** When the members were last found to have the same rows, and what is left to compare. */
+function comparisonLines(operator: OperatorView | null): readonly string[] {
+  if (operator?.comparison === undefined) return [];
+  const { verifiedAt, pendingTables: left, unverified, problem } = operator.comparison;
+  const facts = [
+    verifiedAt === null ? 'not compared yet' : `the same on all members ${ago(verifiedAt)}`,
+    ...(left === 0 ? [] : [`${left} ${left === 1 ? 'table' : 'tables'} left to compare`]),
+    ...(unverified.length === 0 ? [] : [`DDL not yet verified on ${unverified.join(' and ')}`]),
+    ...(problem === null ? [] : [problem]),
+  ];
+  return [`rows: ${facts.join('; ')}`];
+}
+
 /** The point-in-time recovery window, and the age of the last verified full backup. */
 function backupLines({ backup }: StatusView): readonly string[] {
   if (backup === undefined) return [];
   if (backup === null) return ['backup: not responding'];
   const { provenAt, restorableFrom: from, restorableUntil: until, work, problem } = backup;
-  const ago = (iso: string): string => `${duration(Math.max(0, Date.now() - Date.parse(iso)))} ago`;
   const range =
     from === null || until === null || provenAt === null
       ? provenAt === null

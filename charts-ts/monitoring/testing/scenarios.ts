@@ -115,6 +115,16 @@ export const SCENARIOS: readonly Scenario[] = [
     firing: { '14m': [], '15m': ['VolumeLow member="mysql-1"'], '31m': [] },
   },
   {
+    name: 'a replica that differed alerts for an hour',
+    series: both('data_differences_total', '0x9 1x80'),
+    firing: { '9m': [], '10m': ['DataDiffered'], '60m': ['DataDiffered'], '71m': [] },
+  },
+  {
+    name: 'a week without a complete comparison alerts, until one finishes',
+    series: both('data_verified_age_seconds', '604260+60x19 0+60x30'),
+    firing: { '14m': [], '15m': ['DataNotVerified'], '21m': [] },
+  },
+  {
     name: 'a large table without a key alerts once, until it has one',
     series: both('keyless_table_rows', '50000x29 stale', ',table="visit",statement="ALTER"'),
     firing: { '14m': [], '15m': ['TableWithoutKey table="visit" statement="ALTER"'], '31m': [] },

@@ -18,6 +18,7 @@ export const NO_TALLY: Tally = {
   switchover: nothing,
   refusal: nothing,
   reseed: nothing,
+  difference: nothing,
   errantSaved: nothing,
   writeGap: nothing,
 };

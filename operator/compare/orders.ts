@@ -1,0 +1,114 @@
+import type { Verification } from '../../common/deployment/operator-api.ts';
+import { RequestError } from '../../common/errors/api-error.ts';
+import { COMPARISON_REFUSAL } from '../../common/mysql/switchover.ts';
+import type { Context } from '../act/context.ts';
+import type { ReachableMember } from '../decide/observation.ts';
+import { counted, printable } from '../diagnose/text.ts';
+import type { Comparer, FullComparison } from './comparer.ts';
+import type { Eligibility } from './participants.ts';
+
+/** How long one request waits for the comparison. The command then sends another. */
+const REQUEST_MS = 3000;
+const POLL_MS = 20;
+
+export interface Comparing {
+  readonly context: Context;
+  readonly comparer: Comparer;
+  readonly eligibility: Eligibility;
+}
+
+/** Waits for a condition, but only for the duration of one request. */
+async function awaitBriefly({ clock }: Context, isDone: () => boolean): Promise<boolean> {
+  const deadline = clock.now() + REQUEST_MS;
+  while (!isDone()) {
+    if (clock.now() > deadline) return false;
+    await clock.sleep(POLL_MS);
+  }
+  return true;
+}
+
+/**
+ * Finishes the comparisons that DDL has left pending, on at least one possible successor. Otherwise a
+ * switchover could replace rows that clients have seen.
+ * @param to the requested successor; by default, any replica
+ * @throws RequestError if that takes longer than one request. The comparison continues
+ */
+export async function finishPending(comparing: Comparing, to: string | undefined): Promise<void> {
+  const { context, comparer, eligibility } = comparing;
+  const { primary } = eligibility;
+  if (primary === undefined || primary.name === to) return;
+  await comparer.recall();
+  await comparer.lister.list(primary);
+  const isDone = (): boolean => {
+    const { unverified } = context.comparisons;
+    const successors = eligibility.comparable(primary).filter((name) => name === (to ?? name));
+    return successors.length === 0 || successors.some((name) => !unverified.includes(name));
+  };
+  if (context.comparisons.rebuilt.length > 0) comparer.hurry('rebuilt');
+  if (await awaitBriefly(context, isDone)) return;
+  const tables = context.comparisons.rebuilt.map(({ table }) => printable(table.path));
+  throw new RequestError(
+    'COMPARISON_PENDING',
+    `${COMPARISON_REFUSAL}: ${counted(tables.length, 'table')} left, now ${tables[0] ?? 'none'}` +
+      `${comparer.problem === undefined ? '' : ` (${comparer.problem})`}. ` +
+      '--force skips the comparison.',
+  );
+}
+
+/**
+ * Handles one request of `holdfast verify`.
+ * @param since a comparison begins, unless one has begun since this Unix time
+ */
+export async function verify(comparing: Comparing, since: number): Promise<Verification> {
+  const { context, comparer, eligibility } = comparing;
+  if (context.platform.paused())
+    throw new RequestError(
+      'OPERATOR_PAUSED',
+      'The operator is paused: run npx holdfast resume first.',
+    );
+  const { primary } = eligibility;
+  if (primary !== undefined && (comparer.full?.startedAt ?? 0) < since) {
+    await comparer.recall();
+    await comparer.compareAll(primary);
+  }
+  const { full } = comparer;
+  if (primary === undefined || full === undefined) {
+    await context.clock.sleep(REQUEST_MS);
+    return { since, state: 'waiting', text: 'no primary with free disk space accepts writes' };
+  }
+  const hasWork = (replicas: readonly string[]): boolean =>
+    context.comparisons.of(replicas).next().done !== true;
+  const isCurrent = (): boolean => eligibility.primary?.name === primary.name;
+  comparer.hurry('all');
+  await awaitBriefly(context, () => !isCurrent() || !hasWork(eligibility.comparable(primary)));
+  if (isCurrent() && !hasWork(eligibility.comparable(primary)))
+    return { since, ...resultOf(comparing, primary, full) };
+  const lag = hasWork(eligibility.ready(primary)) ? undefined : 'a replica lags too much';
+  const obstacle = comparer.problem ?? lag;
+  const done = Math.max(0, full.tables - context.comparisons.size);
+  const text = `${done} of ${counted(full.tables, 'table')}, ${counted(full.rows, 'row')}`;
+  return obstacle === undefined
+    ? { since, state: 'running', text }
+    : { since, state: 'waiting', text: `${text}; ${obstacle}` };
+}
+
+function resultOf(
+  { context, eligibility }: Comparing,
+  primary: ReachableMember,
+  { tables, rows, differences }: FullComparison,
+): Pick<Verification, 'state' | 'text'> {
+  const results = [...eligibility.obstacles(primary)].map(([name, obstacle]) => {
+    const table = differences.get(name);
+    if (table !== undefined) {
+      const repair = 'It is re-seeded automatically: see npx holdfast status';
+      return `${name} differs from the primary in ${printable(table)}. ${repair}.`;
+    }
+    const left = context.comparisons.of([name]).toArray().length;
+    if (left === 0) return undefined;
+    return `${name} was not compared in ${counted(left, 'table')}, because ${obstacle}.`;
+  });
+  const problems = results.filter((line) => line !== undefined);
+  if (problems.length > 0) return { state: 'failed', text: problems.join('\n') };
+  const size = `${counted(tables, 'table')}, ${counted(rows, 'row')}`;
+  return { state: 'equal', text: `All members have the same rows: ${size}.` };
+}

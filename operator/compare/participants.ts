@@ -1,0 +1,74 @@
+import type { MemberAddress } from '../../common/mysql/members.ts';
+import { controlOf, type Context } from '../act/context.ts';
+import { whyIncomparable } from '../decide/comparable.ts';
+import { responding, type ReachableMember } from '../decide/observation.ts';
+import { servingPrimary } from '../decide/roles.ts';
+import type { Diagnostics } from '../diagnose/diagnostics.ts';
+import type { ControlLoop } from '../loop.ts';
+import type { Participants } from './round.ts';
+
+/** A replica with more lag would hold up the comparison of the other. */
+const MOST_LAG_SECONDS = 10;
+
+export const addressOf = (context: Context, name: string): MemberAddress =>
+  controlOf(context, name).address;
+
+/** Says which members can be compared now. */
+export class Eligibility {
+  readonly #context: Context;
+  readonly #loop: ControlLoop;
+  readonly #diagnostics: Diagnostics;
+
+  constructor(context: Context, loop: ControlLoop, diagnostics: Diagnostics) {
+    this.#context = context;
+    this.#loop = loop;
+    this.#diagnostics = diagnostics;
+  }
+
+  /** The primary, while this operator may act and nothing more important is going on. */
+  get primary(): ReachableMember | undefined {
+    const { locks, platform, watch } = this.#context;
+    if (!locks.leads || platform.paused() || this.#loop.isChanging) return undefined;
+    const primary = servingPrimary(watch.known());
+    // The queries use temporary tables, which can crash mysqld on a full disk.
+    return primary && this.#diagnostics.hasSpace(primary.name) ? primary : undefined;
+  }
+
+  /** For each replica, why it cannot be compared; undefined if it can, at least once it catches up. */
+  obstacles(primary: ReachableMember): ReadonlyMap<string, string | undefined> {
+    const { members } = this.#loop.observe();
+    const obstacleOf = (name: string): string | undefined => {
+      const member = responding(members).find((one) => one.name === name);
+      if (member === undefined) return 'it does not respond';
+      const noSpace = this.#diagnostics.hasSpace(name) ? undefined : 'its volume is almost full';
+      return whyIncomparable(member, primary) ?? noSpace;
+    };
+    const replicas = members.filter(({ name }) => name !== primary.name);
+    return new Map(replicas.map(({ name }) => [name, obstacleOf(name)]));
+  }
+
+  comparable(primary: ReachableMember): readonly string[] {
+    return [...this.obstacles(primary)].flatMap(([name, why]) => (why === undefined ? name : []));
+  }
+
+  /** The comparable replicas that hardly lag. */
+  ready(primary: ReachableMember): readonly string[] {
+    const diagnosis = this.#diagnostics.diagnose(this.#context.watch.known());
+    return this.comparable(primary).filter(
+      (name) => (diagnosis.get(name)?.lagSeconds ?? 0) < MOST_LAG_SECONDS,
+    );
+  }
+
+  participants({ name, status }: ReachableMember, replicas: readonly string[]): Participants {
+    return {
+      primary: addressOf(this.#context, name),
+      replicas: replicas.map((replica) => addressOf(this.#context, replica)),
+      areCurrent: () => {
+        const { primary } = this;
+        if (primary === undefined || primary.status.row?.epoch !== status.row?.epoch) return false;
+        const comparable = this.comparable(primary);
+        return replicas.every((replica) => comparable.includes(replica));
+      },
+    };
+  }
+}

@@ -1,0 +1,38 @@
+import type { ListedTable, Listing } from './listing.ts';
+
+/** What has happened to a table since the last listing. */
+export interface Origin {
+  /** DDL may have rewritten its rows. Each member does that by itself, and can get another result. */
+  readonly isRebuilt: boolean;
+  /** Its name in the last listing, if it has been renamed. Otherwise its current name. */
+  readonly path: string;
+}
+
+/**
+ * Compares two listings. A new table counts as rebuilt only if any table has been altered, since it
+ * may then have been created, filled and altered in between.
+ * @param since without a last listing, DDL from this Unix time on counts
+ */
+export function tracer(
+  last: Listing | undefined,
+  listing: Listing,
+  since: number,
+): (table: ListedTable) => Origin {
+  const byPath = new Map(last?.tables.map((table) => [table.path, table]));
+  if (last?.epoch === listing.epoch) {
+    const owners = new Map(last.tables.flatMap((one) => one.storage.map((id) => [id, one.path])));
+    const hasAltered = listing.alters.after > last.alters.before;
+    return ({ path, storage }) => {
+      const former = storage.map((id) => owners.get(id)).find((owner) => owner !== undefined);
+      const isRebuilt = former === undefined && (byPath.has(path) || hasAltered);
+      return { isRebuilt, path: former ?? path };
+    };
+  }
+  // Another member has other storage IDs, but DDL has the same time on all members.
+  return ({ path, definedAt }) => {
+    const isChanged =
+      last === undefined ? definedAt >= since : definedAt !== byPath.get(path)?.definedAt;
+    const mayBeAltered = listing.alters.after > 0 || definedAt < listing.startedAt;
+    return { isRebuilt: isChanged && mayBeAltered, path };
+  };
+}

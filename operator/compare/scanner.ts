@@ -1,0 +1,136 @@
+import { columnsOf } from '../../servers/mysql/columns.ts';
+import { fingerprintQuery } from '../../servers/mysql/row-fingerprint.ts';
+import type { Access } from '../mysql/poller.ts';
+import { errnoOf } from '../mysql/session.ts';
+import type { ListedTable } from './listing.ts';
+import { nextRange } from './ranges.ts';
+import { Round, type Participants } from './round.ts';
+
+/** A snapshot is not used for longer, because it keeps InnoDB from purging its undo log. */
+const ROUND_MS = 10_000;
+/** Ranges are sized to take about this long. */
+const RANGE_MS = 200;
+const FIRST_RANGE_ROWS = 1000;
+
+/** ER_BAD_DB_ERROR, ER_BAD_FIELD_ERROR, ER_NO_SUCH_TABLE and ER_TABLESPACE_DISCARDED. */
+const MISSING = new Set([1049, 1054, 1146, 1814]);
+const ER_TABLESPACE_DISCARDED = 1814;
+
+/** The result of comparing one range of a table. */
+export interface Scanned {
+  /** The replicas whose rows are proven to differ from the primary's. */
+  readonly differing: readonly string[];
+  readonly rowCount: number;
+  /** The condition for the rows that follow; undefined at the end of the table. */
+  readonly rest: string | undefined;
+  /** How long the members were busy reading. */
+  readonly busyMs: number;
+}
+
+/** Compares tables range by range, and renews the snapshots as needed. */
+export class Scanner {
+  readonly #access: Access;
+  #round: Round | undefined;
+  #expiredAt = -Infinity;
+  #size = FIRST_RANGE_ROWS;
+
+  constructor(access: Access) {
+    this.#access = access;
+  }
+
+  /** Ends the snapshots. The next range is read from newer ones. */
+  end(): void {
+    this.#round?.end();
+    this.#round = undefined;
+  }
+
+  /** Lets the current range finish, but reads the next from newer snapshots. */
+  expire(): void {
+    this.#expiredAt = this.#access.clock.now();
+  }
+
+  /** Ends the snapshots, unless they are still of use after this pause. */
+  prepareFor(pauseMs: number): void {
+    const ageMs = this.#access.clock.now() - (this.#round?.beganAt ?? 0);
+    if (ageMs + pauseMs > ROUND_MS) this.end();
+  }
+
+  /**
+   * Compares the next range of a table.
+   * @param from the `rest` of the previous range
+   * @throws Error if the range could not be compared, as during DDL. It may be tried again
+   */
+  async scan(members: Participants, table: ListedTable, from?: string): Promise<Scanned> {
+    try {
+      return await this.#scan(members, table, from);
+    } catch (error) {
+      this.end();
+      if (errnoOf(error) !== ER_TABLESPACE_DISCARDED) throw error;
+      return { differing: [], rowCount: 0, rest: undefined, busyMs: 0 };
+    }
+  }
+
+  async #scan(members: Participants, table: ListedTable, from?: string): Promise<Scanned> {
+    const { clock } = this.#access;
+    const round = this.#roundOf(members) ?? (await this.#begin(members));
+    if (from === undefined) this.#size = FIRST_RANGE_ROWS;
+    const began = clock.now();
+    const reader = round.reader(members.primary.name);
+    const { rows, rest } = await nextRange(reader, table, { from, size: this.#size });
+    const { differing, rowCount } = await compare(round, table, rows);
+    const busyMs = clock.now() - began;
+    this.#size = Math.ceil(this.#size * Math.min(RANGE_MS / busyMs, 8));
+    if (differing.length === 0) return { differing, rowCount, rest, busyMs };
+    // Snapshots do not hide all DDL, and one member may have run more of it than another. So only a
+    // difference that remains while DDL is locked out counts.
+    const guarded = await this.#begin(members, table.path);
+    const confirmed = await compare(guarded, table, rows);
+    await guarded.checkGuard();
+    this.end();
+    return { ...confirmed, rest, busyMs: clock.now() - began };
+  }
+
+  #roundOf(members: Participants): Round | undefined {
+    const names = ({ primary, replicas }: Participants): string =>
+      [primary, ...replicas].map(({ name }) => name).join();
+    const round = this.#round;
+    const isUsable =
+      round?.isOver === false &&
+      round.beganAt > Math.max(this.#expiredAt, this.#access.clock.now() - ROUND_MS) &&
+      round.participants.areCurrent() &&
+      names(round.participants) === names(members);
+    return isUsable ? round : undefined;
+  }
+
+  async #begin(members: Participants, guarded?: string): Promise<Round> {
+    this.end();
+    const round = (this.#round = new Round(this.#access, members));
+    await round.begin(guarded);
+    return round;
+  }
+}
+
+async function compare(
+  round: Round,
+  table: ListedTable,
+  rows: string | undefined,
+): Promise<Pick<Scanned, 'differing' | 'rowCount'>> {
+  const { primary, replicas } = round.participants;
+  const columns = await columnsOf(round.reader(primary.name), table);
+  if (columns.length === 0) throw new Error('DDL has changed the table');
+  const sql = fingerprintQuery(table, columns, rows);
+  const read = async (name: string): Promise<string> =>
+    String((await round.reader(name).query(sql))[0]?.['fingerprint']);
+  const missing = (error: unknown): string => {
+    if (MISSING.has(errnoOf(error) ?? 0)) return 'missing';
+    throw error;
+  };
+  const [expected, ...found] = await Promise.all([
+    read(primary.name),
+    ...replicas.map(({ name }) => read(name).catch(missing)),
+  ]);
+  return {
+    differing: replicas.filter((_, index) => found[index] !== expected).map(({ name }) => name),
+    rowCount: Number.parseInt(expected),
+  };
+}
