@@ -6,11 +6,14 @@ import { coalesced } from './coalesced.ts';
 import { whilePrimary } from './primary.ts';
 
 const POLL_MS = 20;
+/** Migrations run DDL in bursts, so a gateway polls between heartbeats for this long after one. */
+const BURST_MS = 1000;
 /** Bounds the wait for other gateways. A frozen one loses its locks sooner. */
 const WAIT_SECONDS = 10;
 
 /** The announcing connection holds this lock. Its connection ID identifies the announcement. */
-export const ANNOUNCEMENT_LOCK = 'holdfast.definition';
+const ANNOUNCEMENT_LOCK = 'holdfast.definition';
+export const ANNOUNCER = `IS_USED_LOCK('${ANNOUNCEMENT_LOCK}') AS announcer`;
 /** Each gateway holds such a lock on its heartbeat connection. */
 export const listenerLock = (index: number): string => `holdfast.listens.${index}`;
 const receiptLock = (index: number, announcer: number | 'CONNECTION_ID()'): string =>
@@ -40,20 +43,34 @@ export class Announcements {
 
   /**
    * Returns the function that a heartbeat connection calls with each reading of
-   * `IS_USED_LOCK(ANNOUNCEMENT_LOCK)`. The function does not delay the heartbeat.
+   * {@link ANNOUNCER}. The function does not delay the heartbeat.
    */
   listenOn(session: Session): (announcer: unknown) => void {
-    let [heard, confirmed] = [0, 0];
+    let heard = 0;
+    let isBusy = false;
+    const isNew = (announcer: unknown): boolean =>
+      Boolean(announcer) && Number(announcer) !== heard;
     const confirm = async (announcer: number): Promise<void> => {
       await this.#reload();
-      const [before, now] = [confirmed, announcer].map((id) => receiptLock(this.#index, id));
-      confirmed = announcer;
+      const [before, now] = [heard, announcer].map((id) => receiptLock(this.#index, id));
       await session.send(`DO RELEASE_LOCK(${before}), GET_LOCK(${now}, 0)`);
+      heard = announcer;
+    };
+    const follow = async (first: unknown): Promise<void> => {
+      for (let announcer = first, endsAt = Infinity; performance.now() < endsAt;) {
+        if (isNew(announcer)) {
+          await confirm(Number(announcer));
+          endsAt = performance.now() + BURST_MS;
+        }
+        await sleep(POLL_MS);
+        announcer = (await session.send(`SELECT ${ANNOUNCER}`)).sets[0]?.[0]?.['announcer'];
+      }
     };
     return (announcer) => {
-      if (!announcer || Number(announcer) === heard) return;
-      heard = Number(announcer);
-      confirm(heard).catch(() => undefined);
+      if (isBusy || !isNew(announcer)) return;
+      isBusy = true;
+      const end = (): void => void (isBusy = false);
+      follow(announcer).then(end, end);
     };
   }
 

@@ -1,7 +1,10 @@
+import type { Row } from '../mysql-client/connections/connections.ts';
 import type { Topology } from '../mysql-client/topology/topology.ts';
 import { coalesced } from './coalesced.ts';
-import type { DependentTable } from './decide/accesses.ts';
+import type { DependentTable, TablesByName } from './decide/accesses.ts';
+import { featuresOfTable } from './decide/dependencies.ts';
 import { keyOf } from './decide/programs.ts';
+import type { Feature } from './decide/unlogged-variables.ts';
 import { ConnectionLost } from './errors.ts';
 import { runOn } from './primary.ts';
 import { LIST_DEPENDENT_TABLES } from './procedures/lists.ts';
@@ -10,26 +13,79 @@ const LIST_MS = 30_000;
 const CACHE_MS = 1000;
 /** A slow listing is cached for this multiple of its duration, which bounds the primary's load. */
 const CACHE_FACTOR = 20;
+/** Without DDL, {@link DependentTables.known} keeps a list this many times longer. */
+const BACKGROUND_FACTOR = 10;
+/** DDL waits for a listing that takes no longer than this. */
+const QUICK_MS = 500;
 
 export interface Dependencies {
   /** The global value of each variable, spelled as in session tracking. */
   readonly globals: Readonly<Record<string, unknown>>;
-  /** The tables by the {@link keyOf} their names. */
-  readonly tables: ReadonlyMap<string, readonly DependentTable[]>;
+  readonly tables: TablesByName;
+  /** Those of the tables that depend on the time zone. */
+  readonly zoned: TablesByName;
 }
 
+interface Listing extends Dependencies {
+  readonly beganAt: number;
+  readonly cacheMs: number;
+}
+
+function featuresIn(json: unknown): readonly Feature[] {
+  const { expressions, timestamps, unsigned } = JSON.parse(String(json)) as {
+    readonly expressions: readonly string[];
+    readonly timestamps: readonly (string | null)[];
+    readonly unsigned: number;
+  };
+  return featuresOfTable({
+    expressions,
+    timestamps: timestamps.filter((name) => name !== null),
+    hasUnsigned: unsigned > 0,
+  });
+}
+
+const tableOf = (row: Row, feature: Feature): DependentTable => ({
+  schema: String(row['schema']),
+  name: String(row['name']),
+  feature,
+});
+
+const byName = (tables: readonly DependentTable[]): TablesByName =>
+  Map.groupBy(tables, ({ name }) => keyOf(name));
+
 /**
- * Lists, on demand, the tables of a shard whose definitions depend on session variables that the
- * binlog does not record.
+ * Lists, on demand, the tables of a shard whose definitions depend on session variables that
+ * replicas may not receive.
  */
 export class DependentTables {
   /** `performance.now()` at the last DDL that this gateway has run or heard of. */
   invalidatedAt = 0;
   readonly #topology: Topology;
-  #cached: (Dependencies & { readonly beganAt: number; readonly expiresAt: number }) | undefined;
+  #cached: Listing | undefined;
+  /** The time of the last DDL that is known to have added an expression. */
+  #changedAt = 0;
+  /** The earliest time for the next listing in the background. */
+  #pausesUntil = 0;
 
   constructor(topology: Topology) {
     this.#topology = topology;
+  }
+
+  /** Begins the first listing, so that a session's first write has it. */
+  prefetch(): void {
+    if (this.#cached === undefined) this.known();
+  }
+
+  /**
+   * Returns the most recent list without waiting, and replaces an old one in the background.
+   * @returns undefined if there is none, or if it is known to lack a table
+   */
+  known(): Dependencies | undefined {
+    const cached = this.#cached;
+    const { beganAt = 0, cacheMs = 0 } = cached ?? {};
+    const dueAt = beganAt + cacheMs * (beganAt > this.invalidatedAt ? BACKGROUND_FACTOR : 1);
+    if (performance.now() > Math.max(dueAt, this.#pausesUntil)) this.#listLater();
+    return beganAt > this.#changedAt ? cached : undefined;
   }
 
   /** Returns the most recent list if it is young enough, even if DDL has run since. */
@@ -42,12 +98,33 @@ export class DependentTables {
     this.invalidatedAt = performance.now();
   }
 
+  /** Discards the list, and waits for the next one only if listing is quick. Never rejects. */
+  async reload(): Promise<void> {
+    this.invalidate();
+    const time = this.invalidatedAt;
+    if ((this.#cached?.cacheMs ?? 0) <= QUICK_MS * CACHE_FACTOR)
+      await this.#list().catch(() => undefined);
+    this.#changedAt = Math.max(this.#changedAt, time);
+  }
+
   /** @throws Error if the primary cannot be queried */
   async read(): Promise<Dependencies> {
     const cached = this.#cached;
-    const isValid =
-      cached && cached.beganAt > this.invalidatedAt && cached.expiresAt > performance.now();
-    return isValid ? cached : await this.#list();
+    if (cached === undefined || cached.beganAt <= this.invalidatedAt) return await this.#list();
+    const ageMs = performance.now() - cached.beganAt;
+    if (ageMs > 2 * cached.cacheMs) return await this.#list();
+    if (ageMs > cached.cacheMs && performance.now() > this.#pausesUntil) this.#listLater();
+    return cached;
+  }
+
+  #listLater(): void {
+    this.#pausesUntil = Infinity;
+    const pause = (ms: number): void => void (this.#pausesUntil = performance.now() + ms);
+    const beganAt = performance.now();
+    this.#list().then(
+      () => pause(0),
+      () => pause(Math.max(CACHE_MS, (performance.now() - beganAt) * CACHE_FACTOR)),
+    );
   }
 
   readonly #list = coalesced(async (): Promise<Dependencies> => {
@@ -60,12 +137,19 @@ export class DependentTables {
       `CALL ${LIST_DEPENDENT_TABLES}()`,
       LIST_MS,
     );
-    const [globals = {}, ...tables] = sets.flat();
+    const [[globals = {}] = [], withExpressions = [], withFulltext = []] = sets;
+    const tables = [
+      ...withExpressions.flatMap((row) =>
+        featuresIn(row['definition']).map((feature) => tableOf(row, feature)),
+      ),
+      ...withFulltext.map((row) => tableOf(row, 'fulltext')),
+    ];
     this.#cached = {
       globals,
-      tables: Map.groupBy(tables as unknown as DependentTable[], ({ name }) => keyOf(name)),
+      tables: byName(tables),
+      zoned: byName(tables.filter(({ feature }) => feature === 'zone')),
       beganAt,
-      expiresAt: beganAt + Math.max(CACHE_MS, (performance.now() - beganAt) * CACHE_FACTOR),
+      cacheMs: Math.max(CACHE_MS, (performance.now() - beganAt) * CACHE_FACTOR),
     };
     return this.#cached;
   });

@@ -5,7 +5,7 @@ import type { Row, Session } from '../mysql-client/connections/connections.ts';
 import type { Log } from '../mysql-client/log.ts';
 import { msUntilTick } from '../mysql-client/topology/pace.ts';
 import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
-import { ANNOUNCEMENT_LOCK, listenerLock, type Announcements } from './announcements.ts';
+import { ANNOUNCER, listenerLock, type Announcements } from './announcements.ts';
 import type { DetachedSessions } from './detached.ts';
 import { errnoOf, runOn, untilChange, whilePrimary } from './primary.ts';
 import { ACQUIRE_LEASE, REVOKE_LEASE } from './procedures/leases.ts';
@@ -210,8 +210,7 @@ export class Lease {
       hold(listenerLock(this.#options.index)),
     ];
     this.#isHurrying = false;
-    const sql = `SELECT ${locks.join()}, IS_FREE_LOCK('${HURRY_LOCK}') AS isCalm,
-      IS_USED_LOCK('${ANNOUNCEMENT_LOCK}') AS announcer; ${SERVING}`;
+    const sql = `SELECT ${locks.join()}, IS_FREE_LOCK('${HURRY_LOCK}') AS isCalm, ${ANNOUNCER}; ${SERVING}`;
     // A lock wait timeout on the lease table must not close the heartbeat connection.
     const { sets } = await session.send(sql).catch((error: unknown) => {
       if (errnoOf(error) !== ERRNO.lockWaitTimeout) throw error;

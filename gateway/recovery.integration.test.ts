@@ -3,7 +3,7 @@ import { before, test } from 'node:test';
 import type { Connection, ResultSetHeader } from 'mysql2/promise';
 import { EPOCH_TABLE } from '../common/names.ts';
 import { SHOP } from '../harness/gateway.ts';
-import { bed } from '../harness/testing/gateway/shared-bed.ts';
+import { bed, onEachMember } from '../harness/testing/gateway/shared-bed.ts';
 import { waitFor } from '../harness/wait.ts';
 import { Backend } from './backend.ts';
 import { TAG_MARK } from './procedures/marks.ts';
@@ -331,6 +331,33 @@ test('a switchover preserves the row locks and AUTO_INCREMENT IDs of open transa
   const slow = `DO SLEEP(IF(@@port = ${(await bed.primary()).port}, 1, 1000))`;
   const reader = await run(await bed.connectTo(0), 'BEGIN', slow);
   const bystander = await bed.connectTo(0);
+  // The rollback skips an ID on this primary only, so the replay must force the next one.
+  const traveler = await session(
+    table('booking', 'at TIMESTAMP, day VARCHAR(10) AS (DATE(at)) STORED'),
+    "SET time_zone = '-05:00'",
+    'BEGIN',
+    "INSERT booking (at) VALUES ('2020-01-01')",
+    'ROLLBACK',
+    'BEGIN',
+    'INSERT shared (n) VALUES (-2)',
+    "INSERT booking (at) VALUES ('2020-01-01 21:30')",
+  );
+  const crossing = await session(
+    'CREATE TABLE crossed (n INT)',
+    'BEGIN',
+    'INSERT crossed VALUES (1)',
+  );
+  await session('INSERT crossed VALUES (2)');
+  await onEachMember('DO 0');
+  const alter = 'ALTER TABLE crossed ADD id INT AUTO_INCREMENT PRIMARY KEY';
+  await run(crossing, 'COMMIT', `CREATE PROCEDURE add_id() ${alter}`);
+  const attempts = [
+    await outcomeOf(run(await session(), `PREPARE s FROM '${alter}'`, 'EXECUTE s')),
+    await outcomeOf(crossing.query('CALL add_id()')),
+  ];
+  await run(crossing, 'ALTER TABLE crossed ORDER BY n DESC', 'CALL add_id()');
+  const numbered = 'SELECT id, n FROM crossed ORDER BY id';
+  const ids = await rows(crossing, numbered);
 
   await bed.switchover();
 
@@ -353,6 +380,25 @@ test('a switchover preserves the row locks and AUTO_INCREMENT IDs of open transa
       await untilRunning(bystander, slow);
       await run(bystander, ...Array<string>(100).fill('DO 1'));
       await untilRunning(bystander, slow);
+    },
+  );
+  await t.test(
+    'rows that overlapping inserts wrote to a keyless table are numbered only once sorted, and keep their IDs after a switchover',
+    async () => {
+      assert.deepEqual(attempts, [1235, 1235]);
+      assert.deepEqual(ids, [
+        [1, 2],
+        [2, 1],
+      ]);
+      assert.deepEqual(await rows(crossing, numbered), ids);
+    },
+  );
+  await t.test(
+    "replicas compute a replayed write's generated column in the session's time zone",
+    async () => {
+      await traveler.query('COMMIT');
+      for (const stored of await onEachMember('SELECT id, day FROM booking'))
+        assert.deepEqual(stored, [[2, '2020-01-01']]);
     },
   );
   await observer.query(`KILL ${reader.threadId}`);

@@ -69,9 +69,8 @@ export class Shard {
     const activity = new Activity(topology, areQuiet);
     const dependentTables = new DependentTables(topology);
     const programs = new StoredPrograms({ ...options, activity });
-    const announcements = new Announcements(topology, index, () => {
-      dependentTables.invalidate();
-      return programs.reload();
+    const announcements = new Announcements(topology, index, async () => {
+      await Promise.all([dependentTables.reload(), programs.reload()]);
     });
     const lease = new Lease({ ...options, announcements }, detached, exist);
     this.context = {
@@ -125,6 +124,7 @@ export class Shard {
   add(session: ShardClient, isReadOnly: boolean): void {
     this.#sessions.add(session);
     if (!isReadOnly) this.#writers.add(session);
+    if (!isReadOnly) this.context.dependentTables.prefetch();
     this.context.activity.note();
     this.context.lease.announceSessions();
     void this.context.switchover.watch();

@@ -4,7 +4,7 @@ import { before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { EPOCH_TABLE } from '../common/names.ts';
-import { bed, session, watchHolds } from '../harness/testing/gateway/shared-bed.ts';
+import { bed, onEachMember, session, watchHolds } from '../harness/testing/gateway/shared-bed.ts';
 import { waitFor } from '../harness/wait.ts';
 import { sameEverywhere } from '../operator/testing/load.ts';
 import { BARRIER_TABLE, WITHDRAW } from './procedures/barrier.ts';
@@ -182,18 +182,6 @@ test('the gateway allows adding an AUTO_INCREMENT column only if all members wou
     assert.deepEqual(await rows(member, 'SELECT n FROM `cross ed` ORDER BY id'), [[1], [2]]);
 });
 
-/** Waits until all members have the primary's commits, and returns a query's rows on each. */
-async function onEachMember(sql: string) {
-  const executed = await value(await session(), 'SELECT @@gtid_executed');
-  return Promise.all(
-    bed.cluster.members.map(async ({ port }) => {
-      using member = await bed.connect({ port });
-      await member.query('DO WAIT_FOR_EXECUTED_GTID_SET(?)', [executed]);
-      return await rows(member, sql);
-    }),
-  );
-}
-
 /** Creates a keyless table, and leaves open an insert that the replicas will store second. */
 async function withOverlappingInserts(table: string) {
   const first = await session(
@@ -317,6 +305,84 @@ test("no session can leave its own div_precision_increment in a member's table c
   await assert.rejects(initialized.query('TABLE divided'), refusal);
   for (const stored of await onEachMember('SELECT third FROM divided'))
     assert.deepEqual(stored, [['0.33330000000000000000']]);
+});
+
+test("no session can leave its own lc_time_names or NO_UNSIGNED_SUBTRACTION in a member's table cache", async () => {
+  const connection = await session(
+    'CREATE TABLE named_day (d DATE PRIMARY KEY, name VARCHAR(20) AS (DAYNAME(d)) STORED)',
+    'CREATE TABLE reduced (n INT UNSIGNED PRIMARY KEY, less BIGINT AS (n - 5) STORED)',
+    'CREATE TABLE signed_reduced (n INT PRIMARY KEY, less BIGINT AS (n - 5) STORED)',
+    "SET lc_time_names = 'de_DE', sql_mode = 'NO_UNSIGNED_SUBTRACTION'",
+    'INSERT signed_reduced (n) VALUES (1)',
+  );
+  await assert.rejects(connection.query('TABLE named_day'), {
+    errno: 1235,
+    message: /global lc_time_names/,
+  });
+  await assert.rejects(connection.query('TABLE reduced'), {
+    errno: 1235,
+    message: /global sql_mode/,
+  });
+  await run(
+    connection,
+    'SET lc_time_names = DEFAULT, sql_mode = DEFAULT',
+    'TABLE named_day',
+    'TABLE reduced',
+  );
+});
+
+test("replicas compute a generated column with the session's settings in every write of a transaction", async () => {
+  const connection = await session(
+    'CREATE TABLE preceding (id SERIAL)',
+    'CREATE TABLE booking (id SERIAL, at TIMESTAMP, day VARCHAR(10) AS (DATE(at)) STORED)',
+    `CREATE TABLE padded (c CHAR(9) PRIMARY KEY, d DATE, size INT AS (LENGTH(c)) STORED,
+      month VARCHAR(20) AS (DATE_FORMAT(d, '%M')) STORED)`,
+    'CREATE TABLE erasable (id SERIAL, erased TIMESTAMP NULL, live INT AS (erased IS NULL) STORED)',
+    'CREATE PROCEDURE book() BEGIN INSERT preceding VALUES (); INSERT booking (at) VALUES (NOW()); END',
+    'CREATE PROCEDURE erase() BEGIN INSERT preceding VALUES (); INSERT erasable VALUES (); END',
+  );
+  const later = (...statements: string[]) =>
+    run(connection, 'BEGIN', 'INSERT preceding VALUES ()', ...statements, 'COMMIT');
+  await connection.query("SET time_zone = '-05:00'");
+  await later("INSERT booking (at) VALUES ('2020-01-01 21:30')");
+  await assert.rejects(connection.query('CALL book()'), {
+    errno: 1235,
+    message: /another time_zone/,
+  });
+  await run(connection, 'CALL erase()', 'SET time_zone = DEFAULT');
+  await later("INSERT booking (at) VALUES ('2020-01-03 02:30')");
+  await later(
+    "SET sql_mode = 'PAD_CHAR_TO_FULL_LENGTH', lc_time_names = 'de_DE'",
+    "INSERT padded (c, d) VALUES ('a', '2020-01-01')",
+  );
+  for (const stored of await onEachMember(
+    'SELECT day, size, month FROM booking, padded ORDER BY id',
+  ))
+    assert.deepEqual(stored, [
+      ['2020-01-01', 9, 'Januar'],
+      ['2020-01-03', 9, 'Januar'],
+    ]);
+});
+
+test("a framework's settings at login lead to no refusal, and add no statement to its writes", async () => {
+  const connection = await session(
+    `CREATE TABLE post (id SERIAL, views INT UNSIGNED CHECK (views >= 0), at TIMESTAMP,
+      rest BIGINT AS (views - 1) STORED, share DECIMAL(9, 4) AS (views / 3))`,
+    'CREATE TABLE visit (id SERIAL, at TIMESTAMP, day DATE AS (DATE(at)) STORED)',
+    'CREATE PROCEDURE count_visit() INSERT visit (at) VALUES (NOW())',
+    "SET NAMES utf8mb4 COLLATE utf8mb4_unicode_ci, time_zone = '+00:00', sql_mode = 'TRADITIONAL'",
+    'CALL count_visit()',
+    "SET time_zone = '+09:00', sql_mode = CONCAT(@@sql_mode, ',NO_AUTO_VALUE_ON_ZERO')",
+    'INSERT visit (at) VALUES (NOW())',
+    'BEGIN',
+    'INSERT post (views, at) VALUES (1, NOW())',
+    'UPDATE post SET views = views + 1',
+    'SELECT * FROM visit FOR UPDATE',
+    'COMMIT',
+  );
+  assert.deepEqual(await rows(connection, "SHOW SESSION STATUS LIKE 'Com_savepoint'"), [
+    ['Com_savepoint', '0'],
+  ]);
 });
 
 test('a temporary MEMORY table is refused where a handler or dynamic SQL could undo its rows unseen', async () => {
@@ -603,4 +669,17 @@ test('a gateway knows a definition as soon as another gateway has confirmed it t
   await run(user, 'SET div_precision_increment = 20', 'TABLE f5');
   await definer.query('ALTER TABLE f5 ADD third DECIMAL(30, 20) AS (n / 3) STORED');
   await assert.rejects(user.query('TABLE f5'), { errno: 1235 });
+  for (const [definition = '', use = ''] of [
+    ['RENAME TABLE f5 TO f6', 'TABLE f6'],
+    ['CREATE TABLE f7 LIKE f6', 'TABLE f7'],
+    ['CREATE VIEW near AS SELECT n FROM f6', 'TABLE near'],
+    ['CREATE VIEW far AS SELECT n FROM near', 'TABLE far'],
+    [
+      'CREATE TRIGGER copies AFTER INSERT ON f5log FOR EACH ROW INSERT f6 (n) VALUES (1)',
+      'INSERT f5log VALUES (1)',
+    ],
+  ]) {
+    await definer.query(definition);
+    await assert.rejects(user.query(use), { errno: 1235 }, definition);
+  }
 });

@@ -17,6 +17,18 @@ export interface DependentTable {
   readonly feature: Feature;
 }
 
+/** Tables by the {@link keyOf} their names. */
+export type TablesByName = ReadonlyMap<string, readonly DependentTable[]>;
+
+const OF_ROWS: readonly Feature[] = [...EXPRESSIONS, 'zone'];
+
+/** Whether SQL with these names may refer to one of the tables that has a dependent expression. */
+export const namesAnyOf = (
+  tables: TablesByName,
+  { names, schema }: { readonly names: ReadonlySet<string>; readonly schema: string },
+): boolean =>
+  featuresOf({ names, defines: [], evaluates: OF_ROWS, schemas: [schema] }, tables).length > 0;
+
 /** The tables that some SQL may name, and what it evaluates in them. */
 export interface Access extends Exposure {
   readonly schemas: readonly string[];
@@ -71,13 +83,10 @@ export function accessesIn(
   ];
 }
 
-/**
- * Returns the features that an access defines or evaluates.
- * @param tables by the {@link keyOf} their names
- */
+/** Returns the features that an access defines or evaluates. */
 export function featuresOf(
   { names, defines, evaluates, schemas, isComputed }: Access,
-  tables: ReadonlyMap<string, readonly DependentTable[]>,
+  tables: TablesByName,
 ): readonly Feature[] {
   const keys = new Set(names.values().map(keyOf));
   const defaults = new Set(schemas.map(keyOf));

@@ -57,11 +57,8 @@ function routinesOf({ verb, head, calls }: Outline): Pick<Statement, 'routines'>
 }
 
 /** Whether a table's new definition may have an expression that depends on a session variable. */
-function addsExpression({ verb, head, words, hasSlash }: Outline): boolean {
-  if ((verb !== 'create' && verb !== 'alter') || head[1] === 'temporary') return false;
-  const hasWeek = words.has('extract') && words.has('week');
-  return hasSlash || hasWeek || words.has('aes_encrypt') || words.has('aes_decrypt');
-}
+const addsExpression = ({ verb, head, hasExpression }: Outline): boolean =>
+  hasExpression && (verb === 'create' || verb === 'alter') && head[1] !== 'temporary';
 
 function statementOf(outline: Outline, sql: Buffer): Statement {
   const form = formOf(outline, sql);

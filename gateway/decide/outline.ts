@@ -16,6 +16,7 @@ const SOURCE_TOKENS = 5;
 export const MAX_NAMES = 20_000;
 
 const QUERY_VERBS = new Set(['select', 'table', 'values', 'update', 'delete']);
+const BEFORE_EXPRESSION = new Set(['as', 'check', '(', ',']);
 const SCOPES = new Set(['session', 'local', 'global']);
 
 /**
@@ -93,7 +94,8 @@ export class Outline {
   insert: InsertHead | undefined;
   /** The keyword TABLE occurs twice, as in `CREATE TABLE a AS TABLE b`. */
   hasSecondTable = false;
-  hasSlash = false;
+  /** Whether a `(` may begin a generated column, a functional key part or a CHECK constraint. */
+  hasExpression = false;
   /** Whether a LIMIT clause has two arguments. */
   hasOffset = false;
   /** Whether the statement has an invalid token or too many names. */
@@ -199,9 +201,9 @@ export class Outline {
   #addSymbol(symbol: string): void {
     if (symbol === ':=') this.assignsUserVariable ||= isUserVariable(this.#previous);
     if (symbol === ')') this.#depth -= 1;
-    if (symbol === '/') this.hasSlash = true;
     if (symbol !== '(') return;
     this.#depth += 1;
+    this.hasExpression ||= BEFORE_EXPRESSION.has(this.#previous);
     if (this.#name === undefined || this.insert?.isAfterTable === true) return;
     this.#opened = this.#isQualified ? `.${this.#name}` : this.#name;
     this.calls.add(this.#opened);

@@ -3,13 +3,18 @@ import { objectOf } from './forms.ts';
 import { Outline, textOf, valueOf } from './outline.ts';
 
 /** A part of a definition whose result depends on a session variable. */
-export type Feature = 'week' | 'division' | 'aes' | 'fulltext';
+export type Feature = 'week' | 'division' | 'aes' | 'locale' | 'subtraction' | 'zone' | 'fulltext';
 
-/** The session variables that the binlog does not record, so that replicas use the global values. */
+/** The flag of `sql_mode` that counts as a variable of its own, with the values ON and OFF. */
+export const SIGNED_SUBTRACTION = 'no_unsigned_subtraction';
+
+/** The session variables for which replicas use the global value, or that of another session. */
 export const UNLOGGED_VARIABLES: ReadonlyMap<string, Feature> = new Map([
   ['default_week_format', 'week'],
   ['div_precision_increment', 'division'],
   ['block_encryption_mode', 'aes'],
+  ['lc_time_names', 'locale'],
+  [SIGNED_SUBTRACTION, 'subtraction'],
   ['innodb_ft_enable_stopword', 'fulltext'],
   ['innodb_ft_user_stopword_table', 'fulltext'],
 ]);
@@ -25,9 +30,9 @@ export interface Exposure {
 
 /**
  * MySQL resolves a table's expressions when a statement opens it. The cached table keeps that
- * session's precision of division, and uses it for later writes by any session.
+ * session's settings for these features, and uses them for later writes by any session.
  */
-export const OPENED: readonly Feature[] = ['division'];
+export const OPENED: readonly Feature[] = ['division', 'locale', 'subtraction'];
 /** A write evaluates expressions, but uses the stopwords with which the index was built. */
 export const EXPRESSIONS: readonly Feature[] = [...OPENED, 'week', 'aes'];
 export const ALL_FEATURES: readonly Feature[] = [...EXPRESSIONS, 'fulltext'];
@@ -73,6 +78,7 @@ function nextExposure(tokens: Tokenizer): Exposure {
 
 function featureAt(text: string, call: string | undefined): Feature | undefined {
   if (text === '/') return 'division';
+  if (call === 'dayname' || call === 'monthname') return 'locale';
   if (text === 'fulltext') return 'fulltext';
   if (text === 'week' && call === 'extract') return 'week';
   return call === 'aes_encrypt' || call === 'aes_decrypt' ? 'aes' : undefined;

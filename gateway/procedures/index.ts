@@ -11,6 +11,7 @@ import {
   CHECK_LIMITS,
   ENTER,
   FIND_SESSION,
+  LOG_TIME_ZONE,
   READ_PASSWORDS,
   SESSION_ROUTINES,
   SWITCH_TAG,
@@ -24,7 +25,7 @@ import {
  * would revoke its grants.
  */
 
-export const ADMIT = qualified('gateway_admit_6');
+export const ADMIT = qualified('gateway_admit_7');
 
 const grantTo = (routine: string): string => `
   SET @holdfast_grant = CONCAT('GRANT EXECUTE ON ${routine} TO ', QUOTE(account), '@''%''');
@@ -32,9 +33,12 @@ const grantTo = (routine: string): string => `
   EXECUTE holdfast_grant;
   DEALLOCATE PREPARE holdfast_grant;`;
 
+/** A new entry also needs a new name for ENTER, whose missing grant makes the gateway grant all. */
 const FOR_SESSIONS = [
   `FUNCTION ${INSPECT}`,
-  ...[CLEAR_INSERT_ID, RESTORE_COUNTS, SWITCH_TAG, ENTER].map((name) => `PROCEDURE ${name}`),
+  ...[CLEAR_INSERT_ID, RESTORE_COUNTS, SWITCH_TAG, LOG_TIME_ZONE, ENTER].map(
+    (name) => `PROCEDURE ${name}`,
+  ),
 ];
 
 /**

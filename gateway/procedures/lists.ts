@@ -3,7 +3,7 @@ import { qualified, type Routines } from './routine.ts';
 
 export const LIST_PROGRAMS = qualified('gateway_list_programs_2');
 export const LIST_ACCOUNTS = qualified('gateway_list_accounts_1');
-export const LIST_DEPENDENT_TABLES = qualified('gateway_list_dependent_tables_1');
+export const LIST_DEPENDENT_TABLES = qualified('gateway_list_dependent_tables_2');
 
 const OF_USERS = `NOT IN ('mysql', 'sys', '${OPERATOR_DATABASE}')`;
 
@@ -35,35 +35,40 @@ const CREATE_LIST_ACCOUNTS = `CREATE PROCEDURE ${LIST_ACCOUNTS}()
 
 const CONSTRAINT_ID = "CONCAT(HEX(constraint_schema), '.', HEX(constraint_name))";
 
+const asText = (column: string): string => `CONVERT(${column} USING utf8mb4)`;
+
 /**
- * Lists the global values of the session variables that the binlog does not record, and then the
- * tables that depend on them. MySQL stores expressions in a normalized form, in which WEEK() always
- * has a mode. Constraints are matched to their tables by grouping, because a join of those two
- * views takes quadratic time.
+ * Lists the global values of the session variables that replicas may not receive, the tables that
+ * have expressions, and those with a FULLTEXT index. Parts are matched to their tables by grouping,
+ * because a join of these views takes quadratic time. A generated TIMESTAMP counts as using itself.
  */
 const CREATE_LIST_DEPENDENT_TABLES = `CREATE PROCEDURE ${LIST_DEPENDENT_TABLES}()
 BEGIN
   SELECT @@global.default_week_format AS default_week_format,
     @@global.div_precision_increment AS div_precision_increment,
     @@global.block_encryption_mode AS block_encryption_mode,
+    @@global.lc_time_names AS lc_time_names, @@global.time_zone AS time_zone,
+    IF(FIND_IN_SET('NO_UNSIGNED_SUBTRACTION', @@global.sql_mode), 'ON', 'OFF') AS no_unsigned_subtraction,
     IF(@@global.innodb_ft_enable_stopword, 'ON', 'OFF') AS innodb_ft_enable_stopword,
     IFNULL(@@global.innodb_ft_user_stopword_table, '') AS innodb_ft_user_stopword_table;
-  SELECT DISTINCT db AS 'schema', name, feature FROM (
-    SELECT table_schema, table_name, CAST(generation_expression AS BINARY)
-    FROM information_schema.columns WHERE generation_expression <> ''
-    UNION ALL SELECT table_schema, table_name, CAST(expression AS BINARY)
+  SELECT db AS 'schema', name, CAST(JSON_OBJECT('expressions', JSON_ARRAYAGG(IFNULL(body, '')),
+    'timestamps', JSON_ARRAYAGG(stamp), 'unsigned', MAX(is_unsigned)) AS CHAR CHARSET utf8mb4) AS definition
+  FROM (
+    SELECT table_schema, table_name, ${asText(`IF(generation_expression = '', NULL,
+        CONCAT(generation_expression, IF(data_type = 'timestamp', CONCAT('\`', column_name, '\`'), '')))`)},
+      ${asText("IF(data_type = 'timestamp', column_name, NULL)")}, column_type LIKE '%unsigned%'
+    FROM information_schema.columns WHERE table_schema ${OF_USERS}
+      AND (generation_expression <> '' OR data_type = 'timestamp' OR column_type LIKE '%unsigned%')
+    UNION ALL SELECT table_schema, table_name, ${asText('expression')}, NULL, 0
     FROM information_schema.statistics WHERE expression IS NOT NULL
-    UNION ALL SELECT MAX(db), MAX(name), MAX(body) FROM (
+    UNION ALL SELECT MAX(db), MAX(name), MAX(body), NULL, 0 FROM (
       SELECT ${CONSTRAINT_ID}, table_schema, table_name, NULL
       FROM information_schema.table_constraints WHERE constraint_type = 'CHECK'
-      UNION ALL SELECT ${CONSTRAINT_ID}, NULL, NULL, CAST(check_clause AS BINARY)
+      UNION ALL SELECT ${CONSTRAINT_ID}, NULL, NULL, ${asText('check_clause')}
       FROM information_schema.check_constraints
     ) AS halves (id, db, name, body) GROUP BY id
-  ) AS expressions (db, name, body) JOIN (
-    SELECT 'division', '% / %' UNION ALL SELECT 'week', '%extract(week from %'
-    UNION ALL SELECT 'aes', '%aes___crypt(%'
-  ) AS features (feature, pattern) ON body LIKE pattern;
-  SELECT DISTINCT table_schema AS 'schema', table_name AS name, 'fulltext' AS feature
+  ) AS parts (db, name, body, stamp, is_unsigned) WHERE db IS NOT NULL GROUP BY db, name HAVING COUNT(body) > 0;
+  SELECT DISTINCT table_schema AS 'schema', table_name AS name
   FROM information_schema.statistics WHERE index_type = 'FULLTEXT';
 END`;
 

@@ -127,6 +127,7 @@ export const ERRNO = {
   noSuchProcedure: 1305,
   interrupted: 1317,
   procedureAccessDenied: 1370,
+  xaState: 1399,
   noSuchAccountToGrant: 1410,
   noOpenCursor: 1421,
   pluginNotLoaded: 1524,

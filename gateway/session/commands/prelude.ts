@@ -1,19 +1,20 @@
 import type { Catalog } from '../../decide/programs.ts';
 import { runsHiddenSql, type Statement, type Use } from '../../decide/statement.ts';
 import { SessionEnded } from '../../errors.ts';
-import type { StoredPrograms } from '../../programs.ts';
 import { COM } from '../../protocol/constants.ts';
 import { LARGE_BYTES } from '../../protocol/large-command.ts';
 import type { Link } from '../connection/link.ts';
+import type { Context } from '../context.ts';
 import { restoreFoundRows } from '../state/found-rows.ts';
 import { mayCallUnlisted, readsWarnings, usesOf, type Plan } from '../state/previous-results.ts';
+import { mayWrite, refusalForZone, settingSteps } from '../transaction/applier-settings.ts';
 import type { Recorder } from '../transaction/recorder.ts';
 import type { Command } from './command.ts';
 import type { Assignment, Step } from './step.ts';
 
 /** The statements that the gateway runs in a session before the client's command. */
 export interface Steps {
-  /** Statements that set the session's `timestamp`. */
+  /** Statements that log the session's settings for the replicas, and set its `timestamp`. */
   readonly clock: readonly Assignment[];
   /**
    * Statements that restore the results of the client's previous statement, such as `ROW_COUNT()`.
@@ -40,10 +41,12 @@ interface Needs extends Pick<Steps, 'clock'> {
  * as `ROW_COUNT()`.
  */
 export class Prelude {
-  readonly #programs: StoredPrograms;
+  readonly #programs: Context['programs'];
+  readonly #dependentTables: Context['dependentTables'];
   readonly #recorder: Recorder;
 
-  constructor(programs: StoredPrograms, recorder: Recorder) {
+  constructor({ programs, dependentTables }: Context, recorder: Recorder) {
+    this.#dependentTables = dependentTables;
     this.#programs = programs;
     this.#recorder = recorder;
   }
@@ -69,7 +72,10 @@ export class Prelude {
     if ((isUnlisted || runsHiddenSql(statement)) && this.#mayNeedFoundRows(command))
       uses = [...uses, 'foundRows'];
     const runsSql = command.packet[0] === COM.query || command.packet[0] === COM.execute;
-    const clock = runsSql ? this.#clockSteps(statement, uses, catalog) : NO_STEPS.clock;
+    const settings = runsSql ? this.#settingSteps(link, statement, catalog) : NO_STEPS.clock;
+    if ('instead' in settings) return settings;
+    let clock = runsSql ? this.#clockSteps(statement, uses, catalog) : NO_STEPS.clock;
+    if (settings.length > 0) clock = [...settings, ...clock];
     const needs = { uses, clock, isUnlisted };
     if (uses.length === 0) return this.#course(link, command, statement, needs);
     return this.#fetchResults(link, needs).then(() =>
@@ -121,6 +127,19 @@ export class Prelude {
         statement.kind !== 'read' || statement.leavesState === true,
       );
     return 'setup' in plan ? { setup: plan.setup, clock, wraps } : plan;
+  }
+
+  #settingSteps(
+    { entry }: Link,
+    statement: Statement,
+    catalog: Catalog,
+  ): readonly Assignment[] | { readonly instead: Command } {
+    const { state } = this.#recorder;
+    const mayDiffer = state.isInTransaction || state.snapshot.settings.timeZone !== undefined;
+    if (!mayDiffer || !entry.isWriter || !mayWrite(statement)) return NO_STEPS.clock;
+    const knowledge = { catalog, dependencies: this.#dependentTables.known() };
+    const instead = refusalForZone(statement, state, knowledge);
+    return instead === undefined ? settingSteps(statement, state, knowledge) : { instead };
   }
 
   #clockSteps(statement: Statement, uses: readonly Use[], catalog: Catalog): readonly Assignment[] {

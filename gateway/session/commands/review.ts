@@ -1,4 +1,4 @@
-import { definesExpression } from '../../decide/accesses.ts';
+import { definesExpression, namesAnyOf } from '../../decide/accesses.ts';
 import { CHECKED_EFFECTS } from '../../decide/effects.ts';
 import { onlyDefines, schemasOf, type HiddenSql } from '../../decide/hidden-sql.ts';
 import { numberingIn, type Numbering } from '../../decide/numbering.ts';
@@ -132,7 +132,26 @@ export class Review {
       CHECKED_EFFECTS.some((effect) =>
         programs.catalog.may(effect, { kind: 'other', names }, recorder.state.schema),
       );
-    if (needsAnnouncement === true || wrapsProgram || (mayDefine && definesExpression(hidden)))
+    const addsExpression = mayDefine && definesExpression(hidden);
+    if (
+      needsAnnouncement === true ||
+      wrapsProgram ||
+      addsExpression ||
+      this.#leadsToTable(statement)
+    )
       await announcements.announce();
+  }
+
+  /** Whether DDL may make a dependent table reachable by another name, such as that of a view. */
+  #leadsToTable({ kind, names, hasDefinition }: Statement): boolean {
+    const { connector, recorder } = this.#coordinator;
+    const { dependentTables, programs } = connector.context;
+    const renames = kind === 'ddl' && (names.has('rename') || names.has('like'));
+    const tables = dependentTables.youngerThan(Infinity)?.tables;
+    if (tables === undefined || (!renames && hasDefinition !== true)) return false;
+    const schema = recorder.state.schema.toString();
+    return [{ names, schema }, ...programs.catalog.reachedBy(names, schema)].some((sql) =>
+      namesAnyOf(tables, sql),
+    );
   }
 }

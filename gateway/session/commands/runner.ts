@@ -95,7 +95,7 @@ export class Runner {
     this.#client = client;
     this.#recorder = recorder;
     this.meter = new WriteMeter((cost) => context.flow.record(cost));
-    this.#prelude = new Prelude(context.programs, recorder);
+    this.#prelude = new Prelude(context, recorder);
     this.#inspector = new Inspector(recorder.state, recorder.log);
   }
 

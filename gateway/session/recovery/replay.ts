@@ -1,5 +1,6 @@
 import type { Catalog } from '../../decide/programs.ts';
 import { mayForceId, onlyReads } from '../../decide/replay.ts';
+import type { Dependencies } from '../../dependent-tables.ts';
 import { SessionEnded } from '../../errors.ts';
 import type { AbortReason } from '../../metrics.ts';
 import type { Response } from '../../protocol/response.ts';
@@ -14,6 +15,7 @@ import { isExplained } from '../state/inspector.ts';
 import { haveSameVariables } from '../state/inventory.ts';
 import { PreviousResults, readsWarnings, usesOf } from '../state/previous-results.ts';
 import type { SessionState } from '../state/state.ts';
+import { settingSteps } from '../transaction/applier-settings.ts';
 import { changesIn, Digest, type LoggedCommand } from '../transaction/log.ts';
 
 /**
@@ -71,6 +73,7 @@ export interface ReplayOptions {
   readonly clock: Clock;
   /** The stored programs, as listed on the new primary. */
   readonly catalog: Catalog;
+  readonly dependencies: Dependencies | undefined;
   readonly onProgress: () => void;
   /**
    * Stops making other sessions wait for this replay. Called once, when at most nonlocking reads
@@ -220,7 +223,10 @@ export class Replay {
       await previous.checkLastInsertId(link.backend, state);
     const isForced = mayForceId(statement, entry, this.#programsOf(entry));
     if (isForced) await previous.interpose(link.backend, `SET insert_id = ${entry.insertId}`);
-    const clockSteps = clock.repeat(entry.time);
+    const clockSteps = [
+      ...(link.entry.isWriter ? settingSteps(statement, state, this.#options) : []),
+      ...clock.repeat(entry.time),
+    ];
     if (clockSteps.length > 0 && readsWarnings(uses)) await previous.keep(link.backend);
     if (clockSteps.length > 0) previous.overwritten();
     previous.rowCount = entry.rowCountBefore;

@@ -280,7 +280,7 @@ export class SessionTransfer {
   async #replay(place: Place | undefined): Promise<void> {
     const { link } = this;
     const { state, log, previous, clock } = this.#recorder;
-    const { barrier, programs } = this.#connector.context;
+    const { barrier, programs, dependentTables } = this.#connector.context;
     const isWriter = !this.#connector.identity.isReadOnly;
     const replay = new Replay({
       place,
@@ -288,6 +288,7 @@ export class SessionTransfer {
       state,
       clock,
       catalog: programs.catalog,
+      dependencies: dependentTables.known(),
       onProgress: () => barrier.advanced(),
       yieldPrecedence: async (hasLocks) => {
         if (hasLocks && isWriter && !(await barrier.isClosedSince(this.heldEpoch, link.primary)))

@@ -1,5 +1,5 @@
 import { SCHEMA_COLLATION } from '../../decide/statement.ts';
-import { UNLOGGED_VARIABLES } from '../../decide/unlogged-variables.ts';
+import { SIGNED_SUBTRACTION, UNLOGGED_VARIABLES } from '../../decide/unlogged-variables.ts';
 import type { Tracked } from '../../protocol/response.ts';
 
 /** The key under which a `SET NAMES … COLLATE` is stored in the map of variable assignments. */
@@ -24,6 +24,16 @@ function literalOf(name: string, value: Buffer): string {
 
 const isCollation = (name: string): number => Number(name.startsWith('collation_'));
 
+function withMode(
+  unlogged: ReadonlyMap<string, string>,
+  mode: Buffer,
+): ReadonlyMap<string, string> {
+  const changed = new Map(unlogged);
+  if (mode.includes('NO_UNSIGNED_SUBTRACTION')) changed.set(SIGNED_SUBTRACTION, 'ON');
+  else changed.delete(SIGNED_SUBTRACTION);
+  return changed;
+}
+
 /** An immutable record of the system variables that a session has set. */
 export class Settings {
   /**
@@ -33,6 +43,8 @@ export class Settings {
   readonly parsing: string;
   /** The values that the session has given to any of the {@link UNLOGGED_VARIABLES}. */
   readonly unlogged: ReadonlyMap<string, string>;
+  /** The `time_zone`, if the session has set it. */
+  readonly timeZone: string | undefined;
   /**
    * The SQL assignment for each variable name, ordered by when the variable last changed. The order
    * matters when the session is restored, because setting one variable can reset another.
@@ -42,7 +54,9 @@ export class Settings {
   constructor(
     assignments: ReadonlyMap<string, string> = new Map(),
     unlogged: ReadonlyMap<string, string> = new Map(),
+    timeZone?: string,
   ) {
+    this.timeZone = timeZone;
     this.unlogged = unlogged;
     this.#assignments = assignments;
     this.parsing = PARSING.map((name) => assignments.get(name)).join();
@@ -58,7 +72,7 @@ export class Settings {
    */
   with(variables: Tracked['variables'], collation?: string): Settings {
     const assignments = new Map(this.#assignments);
-    let { unlogged } = this;
+    let { unlogged, timeZone } = this;
     const append = (name: string, assignment: string): void => {
       assignments.delete(name);
       assignments.set(name, assignment);
@@ -70,6 +84,8 @@ export class Settings {
       if (name === 'character_set_database' || name === 'collation_database') continue;
       if (name === 'character_set_connection') assignments.delete('collation_connection');
       if (UNLOGGED_VARIABLES.has(name)) unlogged = new Map(unlogged).set(name, value.toString());
+      if (name === 'time_zone') timeZone = value.toString();
+      if (name === 'sql_mode') unlogged = withMode(unlogged, value);
       append(name, `SESSION ${name} = ${literalOf(name, value)}`);
     }
     if (collation === SCHEMA_COLLATION) append('collation_connection', collation);
@@ -77,7 +93,7 @@ export class Settings {
       for (const name of CONNECTION) assignments.delete(name);
       append(NAMES, collation);
     }
-    return new Settings(assignments, unlogged);
+    return new Settings(assignments, unlogged, timeZone);
   }
 
   /** The statements that restore the variables on a new connection. */

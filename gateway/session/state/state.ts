@@ -62,6 +62,8 @@ export class SessionState {
    * - `lost`: the ID has changed since it was stored.
    */
   connectionId: 'unused' | 'stored' | 'lost' = 'unused';
+  /** Whether the open transaction has set a variable with which replicas compute generated columns. */
+  hasSetInTransaction = false;
   /** Once set, each of these flags stays true for the rest of the session. */
   mayBeSerializable = false;
   mayLackGapLocks = false;
@@ -159,6 +161,7 @@ export class SessionState {
     const { characteristics } = tracked;
     const earlier = this.isInTransaction ? '' : this.#nextTransaction;
     this.status = status;
+    this.hasSetInTransaction &&= this.isInTransaction;
     if (!this.isInTransaction) this.#nextTransaction = characteristics ?? earlier;
     if (characteristics !== undefined) this.#noteIsolation(characteristics);
     this.hasRequestedReadWrite ||= characteristics?.includes('READ WRITE') === true;
@@ -186,6 +189,7 @@ export class SessionState {
    */
   endTransaction(status: number): void {
     this.status = status;
+    this.hasSetInTransaction = false;
     this.#nextTransaction = '';
   }
 
@@ -279,6 +283,8 @@ export class SessionState {
   #noteVariable(name: string, value: Buffer): void {
     const text = value.toString('latin1');
     if (name === 'wait_timeout') this.waitTimeoutSeconds = Number(text);
+    const isNew = name === 'lc_time_names' || (name === 'sql_mode' && text !== this.#sqlMode);
+    this.hasSetInTransaction ||= isNew && this.isInTransaction;
     if (name === 'sql_mode') this.#sqlMode = text;
     if (name === 'transaction_isolation') this.#noteIsolation(text);
     this.hasRequestedReadWrite ||= name === 'transaction_read_only' && text !== 'ON';

@@ -6,6 +6,7 @@ import {
   exposuresOf,
   EXPRESSIONS,
   OPENED,
+  SIGNED_SUBTRACTION,
   UNLOGGED_VARIABLES,
 } from '../../decide/unlogged-variables.ts';
 import type { Dependencies } from '../../dependent-tables.ts';
@@ -108,13 +109,14 @@ export async function refusalForVariables(
   const features = new Set(accesses.flatMap((access) => featuresOf(access, dependencies.tables)));
   for (const [name, feature] of suspects) {
     if (!features.has(feature)) continue;
+    const variable = name === SIGNED_SUBTRACTION ? 'sql_mode' : name;
     if (differs(name, dependencies) && statement.overrides?.includes(name) !== true)
       return refusal(
-        `Replicas would apply this with the global ${name}. SET it to DEFAULT, or change it in mysql.config`,
+        `Replicas would apply this with the global ${variable}. SET it to DEFAULT, or change it in mysql.config`,
       );
     if (overrides.has(name))
       return refusal(
-        `Replicas would apply this with the global ${name}. Do not set it within this query or its programs`,
+        `Replicas would apply this with the global ${variable}. Do not set it within this query or its programs`,
       );
   }
   return undefined;

@@ -1,5 +1,5 @@
 import { after } from 'node:test';
-import { run } from '../../../gateway/testing/queries.ts';
+import { rows, run, value } from '../../../gateway/testing/queries.ts';
 import { GatewayBed } from '../../gateway.ts';
 import { waitFor } from '../../wait.ts';
 
@@ -9,6 +9,18 @@ after(() => bed.stop());
 
 /** Opens a connection through a gateway, and runs the statements on it. */
 export const session = async (...statements: string[]) => run(await bed.connect(), ...statements);
+
+/** Waits until all members have the primary's commits, and returns a query's rows on each. */
+export async function onEachMember(sql: string) {
+  const executed = await value(await session(), 'SELECT @@gtid_executed');
+  return Promise.all(
+    bed.cluster.members.map(async ({ port }) => {
+      using member = await bed.connect({ port });
+      await member.query('DO WAIT_FOR_EXECUTED_GTID_SET(?)', [executed]);
+      return await rows(member, sql);
+    }),
+  );
+}
 
 /**
  * Starts watching for held statements, which a gateway delays until a member can serve them.
