@@ -416,6 +416,25 @@ test('after a failover, a transaction that held row locks gets error 1213 if ano
   assert.equal(await outcomeOf(reader.query('COMMIT')), 'ok');
 });
 
+test('while a replica is down, the row order of a keyless table is compared on the other', async () => {
+  const connection = await session(
+    'CREATE TABLE degraded (n INT)',
+    'BEGIN',
+    'INSERT degraded VALUES (1)',
+  );
+  await session('INSERT degraded VALUES (2)');
+  const primary = await bed.primary();
+  await onEachMember('DO 0');
+  const replica = bed.cluster.members.find((one) => one !== primary) ?? assert.fail();
+  bed.cluster.down.add(replica.name);
+  await replica.kill('SIGKILL');
+  const alter = 'ALTER TABLE degraded ADD id SERIAL';
+  await assert.rejects(connection.query(alter), { errno: 1235, message: /differently/ });
+  await run(connection, 'ALTER TABLE degraded ORDER BY n', alter);
+  assert.deepEqual(await rows(connection, 'SELECT n FROM degraded ORDER BY id'), [[1], [2]]);
+  bed.cluster.down.delete(replica.name);
+});
+
 test('when a replica is promoted, its existing read-only sessions do not cause max_connections errors for any client', async () => {
   await bed.primary();
   const writers = await times(30, () => session());

@@ -22,8 +22,6 @@ const SCAN_MS = 600_000;
 const WAIT_S = 10;
 const RETRY_MS = 250;
 const QUEUE_POLL_MS = 20;
-/** The number of replicas: a cluster has three members, one of which is the primary. */
-const REPLICAS = 2;
 /**
  * Errors of the row order check that do not block the ALTER TABLE. Either the ALTER TABLE will fail
  * with the same error, or it names a temporary table, which the check cannot see.
@@ -160,9 +158,10 @@ async function blockWrites(backend: Backend, tables: readonly Table[]): Promise<
 }
 
 /**
- * Whether all members store a table's rows in the same order.
+ * Whether the running members store a table's rows in the same order. The operator compares a
+ * replica that is down when it returns, and prefers the other one in a failover until then.
  * @throws ServerError
- * @throws ConnectionLost if a member is unavailable or lags
+ * @throws ConnectionLost if no replica runs, or one lags
  */
 async function hasOneOrder(coordinator: RecoveryCoordinator, { sql }: Table): Promise<boolean> {
   const rowsOf = (backend: Backend): ReturnType<typeof scan> =>
@@ -172,8 +171,10 @@ async function hasOneOrder(coordinator: RecoveryCoordinator, { sql }: Table): Pr
     return { ...scanned, executed: firstRow(await backend.query('SELECT @@gtid_executed'))[0] };
   });
   if (expected.rows < 2) return true;
-  const replicas = coordinator.connector.context.topology.replicas();
-  if (replicas.length < REPLICAS) throw new ConnectionLost();
+  const { topology } = coordinator.connector.context;
+  await topology.refresh();
+  const replicas = topology.replicas();
+  if (replicas.length === 0) throw new ConnectionLost();
   const isSame = async (backend: Backend): Promise<boolean> => {
     const wait = `SELECT WAIT_FOR_EXECUTED_GTID_SET('${expected.executed}', ${WAIT_S})`;
     if (firstRow(await backend.query(wait))[0] !== '0') throw new ConnectionLost();
