@@ -6,7 +6,7 @@ import { formOf } from './forms.ts';
 import { Outline, valueOf } from './outline.ts';
 import { reachOf } from './reach.ts';
 import { UNKNOWN_STATEMENT, type Form, type Statement, type Use } from './statement.ts';
-import { readsTracking } from './tracking-form.ts';
+import { trackingReadOf } from './tracking-form.ts';
 import { UNLOGGED_VARIABLES } from './unlogged-variables.ts';
 
 /** The classifier pauses after every 2^15 bytes (32 KiB) of SQL, so that other sessions can run. */
@@ -79,7 +79,7 @@ function statementOf(outline: Outline, sql: Buffer): Statement {
   return {
     ...form,
     ...(form.kind !== 'ddl' && !WITH_ACCOUNTS.has(verb) && { variables: userVariables }),
-    ...(readsTracking(outline) && { readsTracking: true }),
+    ...trackingReadOf(outline),
     ...overridesOf(outline),
     ...(callsRoutine && (form.kind !== 'other' || verb === 'call') && routinesOf(outline)),
     ...(addsExpression(outline) && { needsAnnouncement: true }),

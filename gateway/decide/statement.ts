@@ -117,8 +117,11 @@ export interface Form {
   readonly insertion?: Insertion;
   readonly listing?: Listing;
   readonly setsTracking?: TrackingAssignments;
-  /** The statement reads a `session_track_*` variable, and changes nothing but user variables. */
-  readonly readsTracking?: boolean;
+  /**
+   * Set if the statement reads a `session_track_*` variable. It is `alone` if it changes nothing but
+   * user variables, and so can run with the client's values instead of the gateway's.
+   */
+  readonly readsTracking?: 'alone' | 'mixed';
   readonly kill?: Kill | undefined;
   /**
    * Maps each statement name in a `PREPARE` or `DEALLOCATE` to whether that prepared statement

@@ -22,17 +22,17 @@ const isTracking = (token: string): boolean => valueOf(token).startsWith('sessio
 const isSelfContained = ({ calls, words }: Outline): boolean =>
   calls.isSubsetOf(BUILT_INS) && !words.has('from') && !words.has('table');
 
-/**
- * Whether a statement reads `session_track_*`, and can safely run while those variables have the
- * client's values instead of the gateway's.
- */
-export function readsTracking(outline: Outline): boolean {
+/** Classifies a statement other than SET that reads `session_track_*`. */
+export function trackingReadOf(outline: Outline): Pick<Form, 'readsTracking'> {
   const { verb, head, words, reads } = outline;
-  const isNamed =
-    verb === 'show'
-      ? words.has('variables') && head.some((token) => /^'.*(?:session|track)/.test(token))
-      : verb === 'select' && reads.values().some((read) => read.startsWith('@@session_track_'));
-  return isNamed && isSelfContained(outline);
+  const isShown =
+    verb === 'show' &&
+    words.has('variables') &&
+    head.some((token) => /^'.*(?:session|track)/.test(token));
+  const isRead = verb !== 'set' && reads.values().some((one) => one.startsWith('@@session_track_'));
+  if ((isShown || (isRead && verb === 'select')) && isSelfContained(outline))
+    return { readsTracking: 'alone' };
+  return isRead ? { readsTracking: 'mixed' } : {};
 }
 
 /**
@@ -46,7 +46,7 @@ export function trackingForm(
 ): Pick<Form, 'pin' | 'readsTracking' | 'setsTracking'> {
   const pinned = { pin: OWN_TRACKING };
   if (outline.length > outline.head.length || !isSelfContained(outline)) return pinned;
-  if (assignments.every(([first = '']) => isUserVariable(first))) return { readsTracking: true };
+  if (assignments.every(([first = '']) => isUserVariable(first))) return { readsTracking: 'alone' };
   const ranges: (readonly [number, number])[] = [];
   let next = 1;
   let isLast = false;

@@ -208,6 +208,22 @@ test('a client can set a session tracking variable after XA END, and FOUND_ROWS(
   await connection.end();
 });
 
+test("a statement gets the client's value of a session tracking variable, or error 1235", async () => {
+  const connection = await bed.connect({ multipleStatements: true });
+  const hidden = { errno: 1235, message: /gateway's session_track values/ };
+  for (const sql of [
+    'SELECT @@session_track_state_change FROM five',
+    'DO @saved := @@session_track_state_change',
+    'DO 1; UPDATE five SET id = id WHERE @@session_track_state_change',
+    'BEGIN; SELECT @@session_track_gtids',
+  ])
+    await assert.rejects(connection.query(sql), hidden, sql);
+  assert.equal(await value(connection, 'SELECT @@session_track_state_change'), 0);
+  await connection.query('COMMIT; SET session_track_gtids = OWN_GTID; BEGIN');
+  assert.equal(await value(connection, 'SELECT @@session_track_gtids'), 'OWN_GTID');
+  await connection.end();
+});
+
 test('a KILL inside a multi-statement query accepts the connection ID that the gateway gave to a client', async () => {
   const killer = await bed.connect({ multipleStatements: true });
   const victim = await session();

@@ -43,6 +43,11 @@ const MIXED_TRACKING = signal(
   '42000',
   'The gateway cannot combine session_track variables with ROW_COUNT() or warning counts. Use two statements',
 );
+const HIDDEN_TRACKING = signal(
+  ERRNO.notSupported,
+  '42000',
+  "This would read the gateway's session_track values. Use a SELECT without FROM, outside a transaction",
+);
 /** A statement that took at least this long may have waited for a row lock. */
 const WAITED_MS = 50;
 
@@ -164,10 +169,11 @@ export class Runner {
     // and also reads ROW_COUNT() or the warnings.
     if (uses.includes('rowCount') || readsWarnings(uses))
       return this.#plain(link, MIXED_TRACKING, NO_STEPS);
+    if (tracking.hidesValuesFrom(statement)) return this.#plain(link, HIDDEN_TRACKING, NO_STEPS);
     const evaluation = setsTracking && (await tracking.evaluate(link.backend, setsTracking));
     const error = evaluation?.response.error;
     if (error !== undefined) return this.#plain(link, resignal(error), NO_STEPS);
-    let setup = readsTracking === true ? tracking.lend() : [];
+    let setup = readsTracking === 'alone' ? tracking.lend() : [];
     if (pin === OWN_TRACKING || evaluation?.variables.wantAllGtids === true) {
       state.pinTo(OWN_TRACKING);
       setup = tracking.handOver(evaluation?.variables);
@@ -201,7 +207,7 @@ export class Runner {
     });
     const elapsedMs = performance.now() - beganAt;
     if (this.#maySucceedElsewhere(link, command, response)) await awaitFailover(link.backend);
-    const isLent = statement?.readsTracking === true;
+    const isLent = statement?.readsTracking === 'alone';
     const kept = isLent ? await Warnings.read(link.backend, response) : undefined;
     if (isLent) await state.tracking.takeBack(link.backend);
     if (this.#mayHaveOvertaken(link, response, elapsedMs)) await this.#ruleOutClosing(link);

@@ -82,6 +82,10 @@ export class TrackingVariables {
     return this.parse(text.toString());
   }
 
+  get wantOwnGtid(): boolean {
+    return this.#values[GTIDS] === 'OWN_GTID';
+  }
+
   get wantAllGtids(): boolean {
     return this.#values[GTIDS] === 'ALL_GTIDS';
   }

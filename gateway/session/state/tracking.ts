@@ -1,5 +1,5 @@
 import type { Backend } from '../../backend.ts';
-import type { TrackingAssignments } from '../../decide/statement.ts';
+import type { Statement, TrackingAssignments } from '../../decide/statement.ts';
 import { COM } from '../../protocol/constants.ts';
 import { join, okPacket, Packets } from '../../protocol/packets.ts';
 import { readResponse, type Response } from '../../protocol/response.ts';
@@ -123,6 +123,14 @@ export class Tracking {
   observe({ tracked }: Response): void {
     for (const [name, value] of tracked.variables)
       this.#variables = this.#variables?.with(name, value);
+  }
+
+  /** Whether a statement would read a value of the gateway's, even after {@link lend}. */
+  hidesValuesFrom({ readsTracking, names }: Statement): boolean {
+    if (this.#variables === undefined || readsTracking === undefined) return false;
+    if (readsTracking === 'mixed') return true;
+    const readsGtids = this.#session.isInTransaction && names.has('session_track_gtids');
+    return readsGtids && !this.#variables.wantOwnGtid;
   }
 
   /**

@@ -172,7 +172,7 @@ export class Recorder {
     { choosesRows, usesNamedLock, readsTracking }: Statement,
     { tracked }: Response,
   ): string | undefined {
-    if (readsTracking === true) return 'it has read a session_track variable';
+    if (readsTracking !== undefined) return 'it has read a session_track variable';
     // Without gap locks, a replayed write with a LIMIT or a subquery could choose different rows.
     if (choosesRows === true && this.state.mayLackGapLocks)
       return 'it has a write with a LIMIT or a subquery, and may run below REPEATABLE READ';
