@@ -123,7 +123,7 @@ function addComparisons(program: Command): void {
     .option('--seconds <n>', 'duration of each run, in seconds', whole(1, 600), 5)
     .option(
       '--gigabytes <n>',
-      'data size for "backup", "failover-memory", "large-database", "migration", "recovery", "replay", "skewed-kill" and "working-set", in GB',
+      'data size for "backup", "failover-memory", "large-database", "migration", "recovery", "replay", "skewed-kill", "verify" and "working-set", in GB',
       decimal(0.1, 100),
       1,
     )

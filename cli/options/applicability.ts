@@ -22,6 +22,7 @@ const SIZED_BENCHMARKS = new Set([
   'large-database',
   'working-set',
   'skewed-kill',
+  'verify',
   'migration',
   'recovery',
   'replay',

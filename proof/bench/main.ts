@@ -34,6 +34,7 @@ import { recovery } from './cases/recovery.ts';
 import { replay } from './cases/replay.ts';
 import { shardDown } from './cases/shard-down.ts';
 import { skewedKill } from './cases/skewed-kill.ts';
+import { verify } from './cases/verify.ts';
 import { workingSet } from './cases/working-set.ts';
 import { mixed, post } from './cases/writes.ts';
 import { HEADS, rowsOf, type CaseResult } from './results.ts';
@@ -68,6 +69,7 @@ export const CASES: readonly Case[] = [
   replay,
   workingSet,
   skewedKill,
+  verify,
   largeDatabase,
   recovery,
   migration,

@@ -19,6 +19,10 @@ const HEALTHY_MS = 120_000;
 export interface Holdfast extends Cluster {
   /** The path of a member's my.cnf. */
   readonly optionFile: string;
+  /** Runs a command of the CLI. */
+  readonly cli: (...args: readonly string[]) => Promise<unknown>;
+  /** How many tables the operator has yet to compare. */
+  readonly pendingTables: () => Promise<number>;
   readonly switchover: () => Promise<unknown>;
   /** Changes a setting, given as `path=value`. */
   readonly reload: (setting: string) => Promise<unknown>;
@@ -81,6 +85,8 @@ export const holdfast = (
       healthy,
       suspend,
       optionFile,
+      cli,
+      pendingTables: async () => (await stack.operator())?.comparison?.pendingTables ?? 0,
       switchover: () => cli('switchover'),
       reload: (setting) => cli('reload', '--set', setting),
     };
