@@ -82,9 +82,14 @@ const breakAppliers = (stack: TestStack): Promise<void> =>
 
 /**
  * Restores the backup to the time `at`, in a temporary directory.
- * @returns the IDs in the restored `parent` table, or the error message
+ * @returns the IDs that `sql` selects from the restored data, or the error message
  */
-async function restored(stack: TestStack, at: string, signal: AbortSignal): Promise<string> {
+async function restored(
+  stack: TestStack,
+  at: string,
+  signal: AbortSignal,
+  sql = 'SELECT id FROM shop.parent ORDER BY id',
+): Promise<string> {
   const data = join(temporaryDirectory('holdfast-gap-'), 'data');
   const { code, stderr } = await runCli(
     ['restore', '--data', data, '--of', stack.dataDir, '--at', at],
@@ -94,7 +99,7 @@ async function restored(stack: TestStack, at: string, signal: AbortSignal): Prom
   const { mysqld } = await testPrograms();
   const directory = memberDirectory(pathsIn(data).process('mysql-0'));
   const server = await startPrivateMysqld({ mysqld, directory, signal });
-  const rows = await server.query('SELECT id FROM shop.parent ORDER BY id');
+  const rows = await server.query(sql);
   await server.kill();
   return rows.map(({ id }) => String(id)).join();
 }
@@ -173,5 +178,27 @@ slowTest(
     await reseedBy(stack, () => stack.output('data', 'keep', primary, '--yes'));
     await stack.query('UPDATE shop.parent SET id = 4 WHERE id = 3');
     await assertGap(stack, '1,2,4', t.signal);
+  },
+);
+
+slowTest(
+  "a restore has the primary's rows after `holdfast verify` has found that the replicas computed others",
+  OPTIONS,
+  async (t) => {
+    const stack = await startStack(t);
+    const { copiedAt } = await restorableNow(stack);
+    await reseedBy(stack, async () => {
+      using root = await stack.connect();
+      await root.query('SET div_precision_increment = 20');
+      await root.query('CREATE TABLE shop.part (n INT, id DECIMAL(9,8) AS (n / 3) STORED)');
+      await root.query('INSERT INTO shop.part (n) VALUES (1)');
+      const { code, stdout } = await runCli(['verify', '--data', stack.dataDir], stack.env);
+      assert.equal(stdout.match(/differs from the primary in `shop`.`part`/g)?.length, 2, stdout);
+      assert.equal(code, 1);
+    });
+    await stack.until('a new full backup', ({ backup }) => backup?.copiedAt !== copiedAt);
+    assert.match(await stack.output('verify'), /^All members have the same rows/);
+    const at = (await restorableNow(stack)).restorableUntil ?? '';
+    assert.equal(await restored(stack, at, t.signal, 'SELECT id FROM shop.part'), '0.33333333');
   },
 );

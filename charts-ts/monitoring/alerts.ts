@@ -135,9 +135,9 @@ function memberAlerts({ namespace, minutes }: Scope): readonly Alert[] {
       name: 'HoldfastDataDiffered',
       severity: 'warning',
       // Uses the counter, because the repair can take less time than a scrape interval.
-      expr: `sum(increase(holdfast_operator_data_differences_total${selector(namespace)}[${minutes(60)}s])) > 0`,
+      expr: `sum(increase(holdfast_operator_data_differences_total${selector(namespace)}[${minutes(30)}s])) > 0`,
       forSeconds: 0,
-      summary: "A replica's rows differed from the primary's within the last hour.",
+      summary: "A replica's rows differed from the primary's within the last half hour.",
     },
     {
       name: 'HoldfastDataNotVerified',

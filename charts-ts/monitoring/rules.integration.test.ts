@@ -42,7 +42,7 @@ test('promtool accepts the rules and scrape jobs of two installations in one con
     scrape_configs: ['a', 'b'].map((name) => localScrapeConfig(settings, name)),
   });
   const output = await promtool('check', 'config', '--lint-fatal', config);
-  assert.equal(output.match(/SUCCESS: 22 rules found/g)?.length, 2);
+  assert.equal(output.match(/SUCCESS: 24 rules found/g)?.length, 2);
 });
 
 const seriesOf = (namespace: string, series: Scenario['series']): readonly object[] =>

@@ -115,9 +115,9 @@ export const SCENARIOS: readonly Scenario[] = [
     firing: { '14m': [], '15m': ['VolumeLow member="mysql-1"'], '31m': [] },
   },
   {
-    name: 'a replica that differed alerts for an hour',
-    series: both('data_differences_total', '0x9 1x80'),
-    firing: { '9m': [], '10m': ['DataDiffered'], '60m': ['DataDiffered'], '71m': [] },
+    name: 'a replica that differed alerts for half an hour',
+    series: both('data_differences_total', RISES),
+    firing: { '9m': [], '10m': ['DataDiffered'], '35m': ['DataDiffered'], '41m': [] },
   },
   {
     name: 'a week without a complete comparison alerts, until one finishes',
