@@ -78,3 +78,14 @@ test("does not depend on row order, indexes, or the session's settings", async (
     group_concat_max_len = 4, NAMES latin1`);
   assert.equal(await rowsFingerprint(reader, { database: 'shop', name: 't' }), plain);
 });
+
+test('covers the first, a middle and the last column of the widest table', async () => {
+  const indexes = Array.from({ length: 1017 }, (_, index) => index);
+  const columns = indexes.map((index) => `c${index} ENUM('a')`).join();
+  const found = new Set();
+  for (const set of [-1, 0, 500, 1016])
+    found.add(
+      await fingerprintOf(columns, `(${indexes.map((i) => (i === set ? 1 : 'NULL')).join()})`),
+    );
+  assert.equal(found.size, 4);
+});

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { qualified, quoted } from '../../common/sql/quote.ts';
 import { type Column, columnsOf, exactValue, type Reader, type TableName } from './columns.ts';
 
@@ -37,13 +38,28 @@ function crcsOf(column: Column): readonly string[] {
   ].map((sql) => `IFNULL(CRC32(${sql}), ${NULL_CRC})`);
 }
 
+/** Arbitrary numbers of 27 bits, so that the weighted sum of as many CRCs fits into a BIGINT. */
+const WEIGHTS = Array.from(
+  { length: 16 },
+  (_, index) => hash('sha256', String(index), 'buffer').readUInt32BE() >>> 5,
+);
+
+/**
+ * Combines CRCs into one. Their weighted sum is cheaper than their concatenation. It is hashed again
+ * as decimal text, because two rows that have swapped a value would otherwise keep their total.
+ */
+function combined(crcs: readonly string[]): string {
+  const size = WEIGHTS.length;
+  if (crcs.length > size) return combined([...crcs.slice(size), combined(crcs.slice(0, size))]);
+  return `CRC32(${crcs.map((crc, index) => `${crc} * ${WEIGHTS[index]}`).join(' + ') || '0'})`;
+}
+
 /**
  * Builds the query for the `fingerprint` of a table's rows: their number, and the sum of their
- * hashes. It misses a difference about once in a billion times.
+ * hashes. It misses a difference about once in 100 million times.
  *
  * Virtual columns store nothing, and are left out. Unlike with XOR, equal rows do not cancel out in
- * a sum. A CRC is linear, so each is hashed again as decimal text. Otherwise, two rows that have
- * swapped a value could keep their sum.
+ * a sum.
  * @param range a condition on the primary key. Default: all rows
  */
 export function fingerprintQuery(
@@ -52,10 +68,9 @@ export function fingerprintQuery(
   range?: string,
 ): string {
   const crcs = columns.filter(({ generation }) => generation !== 'VIRTUAL').flatMap(crcsOf);
-  const row = `CRC32(CRC32(CONCAT_WS(',', ${crcs.join(', ') || "''"})))`;
   // A covering secondary index could differ from the rows.
   const rows = range === undefined ? 'USE INDEX ()' : `FORCE INDEX (PRIMARY) WHERE ${range}`;
-  return `SELECT /*+ ${SETTINGS} */ CONCAT_WS(' ', COUNT(*), SUM(${row})) AS fingerprint
+  return `SELECT /*+ ${SETTINGS} */ CONCAT_WS(' ', COUNT(*), SUM(${combined(crcs)})) AS fingerprint
     FROM ${qualified(database, name)} AS t ${rows}`;
 }
 
