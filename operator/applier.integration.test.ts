@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, test } from 'node:test';
+import { APPLIER_DEADLOCK_STATEMENT } from '../common/mysql/applier-deadlock.ts';
 import { anotherPrimary, takeDown, waitUntilHealthy } from '../harness/cluster.ts';
 import type { TestMember } from '../harness/servers.ts';
 import {
@@ -18,6 +19,7 @@ import {
   within,
 } from '../harness/testing/operator/shared-cluster.ts';
 import { DEADLOCK_APPLIERS } from '../harness/testing/xa.ts';
+import { waitFor } from '../harness/wait.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { rowsOn, sameEverywhere } from './testing/load.ts';
 import { valueOnEach } from './testing/root.ts';
@@ -63,6 +65,30 @@ test(
     await load.more();
     await nothingLost(load);
     assert.deepEqual(await sums(), [34, 34, 34]);
+  },
+);
+
+test(
+  "an applier that waits for a reader's lock is not deadlocked, even after a page split",
+  LIMIT,
+  async () => {
+    const [replica] = replicas();
+    await primary().run(
+      'CREATE TABLE holdfast.wide (id INT PRIMARY KEY, pad VARCHAR(2000))',
+      "INSERT INTO holdfast.wide VALUES (1000, 'x')",
+    );
+    await sameEverywhere(cluster.members);
+    using reader = await replica.connectAsRoot();
+    await reader.query('BEGIN; SELECT * FROM holdfast.wide WHERE id = 1000 FOR SHARE');
+    const rows = Array.from({ length: 50 }, (_, id) => `(${id}, REPEAT('x', 1000))`);
+    await primary().run(
+      `INSERT INTO holdfast.wide VALUES ${rows.join()}`,
+      "UPDATE holdfast.wide SET pad = 'y' WHERE id = 1000",
+    );
+    const valueOf = async (sql) => Number((await valueOnEach([replica], sql))[0]);
+    const waits = 'SELECT COUNT(*) FROM performance_schema.data_lock_waits';
+    await waitFor('the lock wait', async () => (await valueOf(waits)) > 0);
+    assert.equal(await valueOf(APPLIER_DEADLOCK_STATEMENT), 0);
   },
 );
 

@@ -21,8 +21,13 @@ const OUTSIDERS = `SELECT THREAD_ID FROM ${THREADS}
 const waitsForRow = (condition: string): string =>
   `EXISTS (SELECT 1 FROM ${ROW_WAITS} WHERE REQUESTING_THREAD_ID = worker.THREAD_ID ${condition})`;
 
+/** Table locks identify a transaction's thread. A row lock names the thread that last split its page. */
+const IS_OUTSIDE = `EXISTS (SELECT 1 FROM performance_schema.data_locks
+  WHERE ENGINE_TRANSACTION_ID = BLOCKING_ENGINE_TRANSACTION_ID AND LOCK_TYPE = 'TABLE'
+    AND THREAD_ID IN (${OUTSIDERS}))`;
+
 const WAITS_WITHIN = `${waitsForRow('')}
-    AND NOT ${waitsForRow(`AND BLOCKING_THREAD_ID IN (${OUTSIDERS})`)}
+    AND NOT ${waitsForRow(`AND ${IS_OUTSIDE}`)}
   OR EXISTS (SELECT 1 FROM ${LOCKS} wanted
     WHERE wanted.OWNER_THREAD_ID = worker.THREAD_ID AND wanted.LOCK_STATUS = 'PENDING'
     AND NOT EXISTS (SELECT 1 FROM ${LOCKS} held
