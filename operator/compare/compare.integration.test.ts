@@ -107,6 +107,16 @@ test('ends a scan for which DDL waits', LIMIT, async () => {
   assert.equal(rowsOf(await verified), rowsOf(await verify()), 'the scan has counted its rows');
 });
 
+test('finishes a table whose key is renamed between two ranges', LIMIT, async () => {
+  const { comparisons } = operator.context;
+  await root.query(`CREATE TABLE big (id INT PRIMARY KEY, n INT);
+    INSERT INTO big ${numbers(100_000)} SELECT i, i FROM n; ALTER TABLE big MODIFY n BIGINT`);
+  const taskOf = () => comparisons.rebuilt.find(({ table }) => table.name === 'big');
+  await waitFor('the first range', () => taskOf()?.rest, { timeoutMs: 90_000, everyMs: 2 });
+  await root.query('ALTER TABLE big RENAME COLUMN id TO big_id');
+  await waitFor('the last range', () => taskOf() === undefined, 60_000);
+});
+
 test('finds and repairs one value that was changed on a replica', LIMIT, async () => {
   const [replica] = replicas;
   const table = "shop.`k?'1`";

@@ -5,6 +5,7 @@ import { markDifference } from '../act/mark-difference.ts';
 import type { ReachableMember } from '../decide/observation.ts';
 import { counted, printable } from '../diagnose/text.ts';
 import type { Access } from '../mysql/poller.ts';
+import { errnoOf } from '../mysql/session.ts';
 import { Lister } from './lister.ts';
 import type { Eligibility } from './participants.ts';
 import type { Task } from './pending.ts';
@@ -15,12 +16,13 @@ const INTERVAL_MS = 24 * 3_600_000;
 const SETTLE_MS = 600_000;
 const IDLE_MS = 1000;
 /** In the background, each range is followed by a pause of this many times its duration. */
-const PAUSE_FACTOR = { rebuilt: 4, regular: 24 } as const;
+const PAUSE_FACTOR = { rebuilt: 9, regular: 24 } as const;
 /** The comparison runs at full speed for this long after each request of a waiting command. */
 const HURRY_MS = 30_000;
 const LONGEST_BACKOFF_MS = 60_000;
 /** The last comparison in the history may have missed the DDL of this period before its end. */
 const OVERLAP_MS = 60_000;
+const ER_BAD_FIELD_ERROR = 1054;
 
 /** A comparison of all tables. Its times are Unix milliseconds. */
 export interface FullComparison {
@@ -159,6 +161,8 @@ export class Comparer {
     const busyMs = await this.#advance(task, { primary, ready, signal }).catch((error: unknown) => {
       task.notBefore = clock.now() + Math.min(250 * 2 ** task.failures, LONGEST_BACKOFF_MS);
       task.failures += 1;
+      // The condition for the remaining rows names columns, which may have been renamed.
+      if (errnoOf(error) === ER_BAD_FIELD_ERROR) task.rest = undefined;
       throw new Error(`comparing ${task.table.path} failed: ${(error as Error).message}`);
     });
     this.#report();

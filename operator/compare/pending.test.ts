@@ -36,6 +36,11 @@ test('a new table is pending only if a table has been altered meanwhile', () => 
   assert.deepEqual(rebuiltIn(after(listing({}), listing({ t: ['1'] }, { alters: 1 }))), ['t']);
 });
 
+test('a table is pending if its ALTER TABLE spanned a listing, and it was then renamed', () => {
+  const listings = [{ t: ['1'] }, { u: ['2'] }].map((tables) => listing(tables, { alters: 1 }));
+  assert.deepEqual(rebuiltIn(after(...listings)), ['u']);
+});
+
 test('a pending table stays pending under a new name, until it is dropped', () => {
   const pending = after(listing({ t: ['1'] }), listing({ t: ['2'] }), listing({ u: ['2'] }));
   assert.deepEqual(rebuiltIn(pending), ['u']);

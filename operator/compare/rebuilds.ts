@@ -9,8 +9,8 @@ export interface Origin {
 }
 
 /**
- * Compares two listings. A new table counts as rebuilt only if any table has been altered, since it
- * may then have been created, filled and altered in between.
+ * Compares two listings. A new table counts as rebuilt only if any table has been altered or has
+ * lost its files, since it may then be the result of a rebuild.
  * @param since without a last listing, DDL from this Unix time on counts
  */
 export function tracer(
@@ -21,7 +21,11 @@ export function tracer(
   const byPath = new Map(last?.tables.map((table) => [table.path, table]));
   if (last?.epoch === listing.epoch) {
     const owners = new Map(last.tables.flatMap((one) => one.storage.map((id) => [id, one.path])));
-    const hasAltered = listing.alters.after > last.alters.before;
+    const current = new Set(listing.tables.flatMap(({ storage }) => storage));
+    // MySQL counts a statement at its start, which may have been before the last listing.
+    const hasAltered =
+      listing.alters.after > last.alters.before ||
+      last.tables.some(({ storage }) => !storage.some((id) => current.has(id)));
     return ({ path, storage }) => {
       const former = storage.map((id) => owners.get(id)).find((owner) => owner !== undefined);
       const isRebuilt = former === undefined && (byPath.has(path) || hasAltered);
