@@ -1,5 +1,6 @@
 import { until } from '../../../common/async/wait.ts';
 import { run } from '../../../common/system/run.ts';
+import type { ComparisonView } from '../../../operator/compare/view.ts';
 import { requireSpace } from '../large/fill.ts';
 import { resetTable, runWorkload } from '../load/sysbench.ts';
 import type { Cluster } from '../peers/cluster.ts';
@@ -24,6 +25,9 @@ const tableOptions = ({ gigabytes }: BenchContext): readonly string[] => [
   `--table-size=${Math.ceil((gigabytes * ROWS_PER_GIGABYTE) / TABLES)}`,
 ];
 
+const isAfterDdl = ({ unverified }: ComparisonView): boolean => unverified.length > 0;
+const isDaily = (view: ComparisonView): boolean => view.pendingTables > 0 && !isAfterDdl(view);
+
 async function fill(context: BenchContext, { healthy, password }: Cluster): Promise<void> {
   const topology = await healthy();
   const login = { port: topology.primary.port, password };
@@ -32,7 +36,12 @@ async function fill(context: BenchContext, { healthy, password }: Cluster): Prom
 }
 
 /** Measures the throughput during a pending comparison, which stops while the operator is paused. */
-async function cost(context: BenchContext, cluster: Holdfast, what: string): Promise<Row> {
+async function cost(
+  context: BenchContext,
+  cluster: Holdfast,
+  what: string,
+  isPending: (view: ComparisonView) => boolean,
+): Promise<Row> {
   const { testBed, seconds } = context;
   const topology = await cluster.healthy();
   const login = { port: topology.endpoint.port, password: cluster.password };
@@ -46,7 +55,7 @@ async function cost(context: BenchContext, cluster: Holdfast, what: string): Pro
     await caughtUp(topology);
     await cluster.cli(command);
     const { perSecond } = await runWorkload(testBed, login, workload, seconds);
-    if ((await cluster.pendingTables()) === 0)
+    if (!isPending(await cluster.comparison()))
       throw new Error(`${what} ended too early. Raise --gigabytes, or lower --pairs.`);
     return perSecond;
   });
@@ -80,10 +89,10 @@ async function measure(context: BenchContext): Promise<readonly Row[]> {
   requireSpace(2 * gigabytes);
   testBed.bufferPoolMiB = Math.ceil(gigabytes * 512);
   const [cluster, stock] = [await holdfast(testBed), await stockReplicas(testBed)];
-  const untilPending = (what: string, isPending: boolean): Promise<unknown> => {
+  const waitFor = (what: string, isMet: (view: ComparisonView) => boolean): Promise<unknown> => {
     say(`waiting for ${what}`);
     const wait = { what: `Waiting for ${what}`, timeoutMs: 3_600_000, everyMs: 1000, signal };
-    return until(wait, async () => (await cluster.pendingTables()) > 0 === isPending || null);
+    return until(wait, async () => isMet(await cluster.comparison()) || null);
   };
   say('filling the tables');
   await cluster.cli('pause');
@@ -91,11 +100,10 @@ async function measure(context: BenchContext): Promise<readonly Row[]> {
   // Creates the tool's own table, and fails early if the tool cannot work here.
   await checksumTables(await stock.healthy(), signal);
   await cluster.cli('resume');
-  await untilPending('the comparison after DDL', true);
-  const afterDdl = await cost(context, cluster, 'the comparison after DDL');
-  await untilPending('its end', false);
-  await untilPending('the daily comparison', true);
-  const daily = await cost(context, cluster, 'the daily comparison');
+  await waitFor('the comparison after DDL', isAfterDdl);
+  const afterDdl = await cost(context, cluster, 'the comparison after DDL', isAfterDdl);
+  await waitFor('the daily comparison', isDaily);
+  const daily = await cost(context, cluster, 'the daily comparison', isDaily);
   return [await duration(context, cluster, stock), daily, afterDdl];
 }
 

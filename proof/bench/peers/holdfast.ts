@@ -5,6 +5,7 @@ import { Problem } from '../../../common/errors/problem.ts';
 import type { Durability } from '../../../common/mysql/durability.ts';
 import { ROOT } from '../../../common/paths.ts';
 import { run } from '../../../common/system/run.ts';
+import type { ComparisonView } from '../../../operator/compare/view.ts';
 import { portsFrom, syncProxyName } from '../../../platform/local/stack/layout.ts';
 import { memberDirectory } from '../../../servers/mysql/files.ts';
 import type { Stack } from '../../drills/stack/stack.ts';
@@ -21,8 +22,7 @@ export interface Holdfast extends Cluster {
   readonly optionFile: string;
   /** Runs a command of the CLI. */
   readonly cli: (...args: readonly string[]) => Promise<unknown>;
-  /** How many tables the operator has yet to compare. */
-  readonly pendingTables: () => Promise<number>;
+  readonly comparison: () => Promise<ComparisonView>;
   readonly switchover: () => Promise<unknown>;
   /** Changes a setting, given as `path=value`. */
   readonly reload: (setting: string) => Promise<unknown>;
@@ -86,7 +86,11 @@ export const holdfast = (
       suspend,
       optionFile,
       cli,
-      pendingTables: async () => (await stack.operator())?.comparison?.pendingTables ?? 0,
+      comparison: () =>
+        until(
+          { ...wait, what: "Reading the operator's status" },
+          async () => (await stack.operator())?.comparison ?? null,
+        ),
       switchover: () => cli('switchover'),
       reload: (setting) => cli('reload', '--set', setting),
     };
