@@ -25,6 +25,11 @@ export interface Hold {
   untilMs: number;
 }
 
+export interface Balance {
+  readonly key: number;
+  readonly balance: number;
+}
+
 /** What a client did. It fills in the mutable fields as the responses arrive. */
 export type Action =
   | RegisterAction
@@ -42,7 +47,17 @@ export type Action =
   | { readonly type: 'scan'; values?: readonly number[] }
   /** Reads the highest inserted value on the read port. */
   | { readonly type: 'replica read'; value?: number | null; server?: number }
-  | { readonly type: 'connect' | 'setup' | 'truncate' };
+  /** Prepares an XA transaction, or creates a one-time event, that adds 1 to a balance. */
+  | { readonly type: 'xa prepare' | 'event'; readonly key: number }
+  | { readonly type: 'xa commit'; readonly xid: string; readonly isRecovered: boolean }
+  | { readonly type: 'balances'; rows?: readonly Balance[] }
+  /** A statement for the generated schema of a seed. */
+  | {
+      readonly type: 'generated DDL' | 'generated SQL';
+      readonly seed: number;
+      readonly sql: string;
+    }
+  | { readonly type: 'xa recover' | 'connect' | 'setup' | 'truncate' };
 
 export interface Failure {
   /** MySQL's error number, or the code of the driver or of the operating system. */
@@ -137,6 +152,13 @@ export const byStart = (a: Operation, b: Operation): number => a.startMs - b.sta
 /** The latest time at which an operation can have taken effect. */
 export const settledAt = ({ outcome, endMs }: Operation): number =>
   outcome === 'unknown' ? Infinity : endMs;
+
+/** A shutdown, and an interrupted statement. The sessions of a lost gateway are killed. */
+export const SESSION_ENDED = [1053, 1317];
+
+/** Whether the server has rejected a generated statement. Many of them are invalid. */
+export const isRejection = (action: Action, { code }: Failure): boolean =>
+  'sql' in action && typeof code === 'number' && !SESSION_ENDED.includes(code);
 
 /** The errors for a lock wait timeout and a deadlock. Only these prove that nothing has committed. */
 export const isLockConflict = ({ code }: Failure): boolean => code === 1205 || code === 1213;

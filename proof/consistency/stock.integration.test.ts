@@ -83,4 +83,29 @@ test('one stock server', async (t) => {
     const kinds = checkHistory(await load.endRound()).map(({ kind }) => kind);
     assert.deepEqual(kinds, ['lost write', 'wrong total']);
   });
+
+  // A stock server loses the event that runs when it crashes, so these clients start afterward.
+  await t.test('gives a finding for DDL, XA and events only if one is repeated', async () => {
+    await load.stop();
+    await server.sql('SET GLOBAL event_scheduler = ON');
+    const now = (): number => performance.now();
+    const options = { seed: 1, now, profile: 'steady', speed: 4, isExtended: true } as const;
+    const extended = await startSqlLoad({ ...options, endpoints: endpoints.slice(0, 2) });
+    t.after(() => extended.stop());
+    const repeatOne = async (table: string): Promise<void> => {
+      const rows = async (): Promise<boolean> => (await server.sql(`TABLE ${table}`)).length > 0;
+      await waitFor(`a row in ${table}`, rows);
+      await server.sql(`UPDATE ${table} SET balance = 2 ORDER BY id LIMIT 1`);
+    };
+    await repeatOne('shop.consistency_xa');
+    await repeatOne('shop.consistency_events_0');
+    const history = await extended.endRound();
+    assert.deepEqual(
+      checkHistory(history)
+        .map(({ kind, operations }) => `${kind}: ${operations[0]?.type}`)
+        .sort(),
+      ['duplicated write: event', 'duplicated write: xa prepare'],
+    );
+    assert.ok(history.operations.some((one) => one.type === 'generated DDL' && isOk(one)));
+  });
 });

@@ -69,6 +69,21 @@ test('compares the inserts with the final scan', () => {
   assert.deepEqual(found({ ...insert, outcome: 'failed' }, scan(1)), ['aborted read: 0 10']);
 });
 
+test('finds XA transactions and events that took effect twice, or never', () => {
+  const final = (balance: number): Operation =>
+    at(10, { type: 'balances', rows: balance === 0 ? [] : [{ key: 1, balance }] });
+  for (const type of ['xa prepare', 'event'] as const) {
+    const credit = at(0, { type, key: 1 });
+    assert.deepEqual(found(credit, final(1)), []);
+    assert.deepEqual(found(credit, final(0)), ['lost write: 0 10']);
+    assert.deepEqual(found({ ...credit, outcome: 'unknown' }, final(0)), []);
+    assert.deepEqual(found({ ...credit, outcome: 'unknown' }, final(2)), [
+      'duplicated write: 0 10',
+    ]);
+    assert.deepEqual(found({ ...credit, outcome: 'failed' }, final(1)), ['aborted read: 0 10']);
+  }
+});
+
 test('checks the total of complete audits', () => {
   const audit = at(0, { type: 'audit', balances: [3, -2] });
   assert.deepEqual(found(audit), ['wrong total: 0']);
@@ -105,6 +120,12 @@ test('reports the errors that one server would not return', () => {
     assert.deepEqual(failing(code), ['unexpected error: 0']);
   assert.deepEqual(failing(1105, { type: 'connect' }), []);
   assert.deepEqual(failing(1213, read(null)), ['unexpected error: 0']);
+  const generated: Action = { type: 'generated SQL', seed: 1, sql: '' };
+  assert.deepEqual(failing(1062, generated), []);
+  assert.deepEqual(failing(1290, generated), ['unexpected error: 0']);
+  const commit = { type: 'xa commit', xid: '' } as const;
+  assert.deepEqual(failing(1397, { ...commit, isRecovered: true }), []);
+  assert.deepEqual(failing(1397, { ...commit, isRecovered: false }), ['unexpected error: 0']);
 });
 
 test('allows a disk error in a round that injects one', () => {

@@ -1,4 +1,5 @@
 import type { Finding, History } from '../history.ts';
+import { checkBalances } from './balances.ts';
 import { checkErrors } from './errors.ts';
 import { checkInserts } from './inserts.ts';
 import { checkLists } from './lists.ts';
@@ -33,6 +34,7 @@ export function checkHistory(
     ...checkLists(operations),
     ...checkInserts(operations),
     ...checkTransfers(operations),
+    ...checkBalances(operations),
     ...checkLocks(operations),
     ...checkReadPort(operations, staleReadMs),
     ...checkErrors(operations, hasDiskErrors),

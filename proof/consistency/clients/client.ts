@@ -1,6 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../random.ts';
-import { isLockConflict, type Action, type Failure, type Outcome } from '../history.ts';
+import {
+  isLockConflict,
+  isRejection,
+  type Action,
+  type Failure,
+  type Outcome,
+} from '../history.ts';
 import type { Round } from './round.ts';
 import { Session, SqlError, type Endpoint } from './session.ts';
 
@@ -21,6 +27,8 @@ const SETTINGS = "SET innodb_lock_wait_timeout = 2, transaction_isolation = 'REP
 /** Runs operations on one session, one at a time, and records them. */
 export class Client {
   readonly sql = new Session();
+  /** The name of the endpoint. */
+  readonly endpoint: string;
   readonly random: Random;
   readonly now: () => number;
   readonly #options: ClientOptions;
@@ -29,6 +37,7 @@ export class Client {
 
   constructor(options: ClientOptions) {
     this.#options = options;
+    this.endpoint = options.endpoint.name;
     this.random = options.random;
     this.now = options.now;
   }
@@ -66,15 +75,16 @@ export class Client {
    * @returns whether the operation succeeded
    */
   async record(round: Round, action: Action, run: () => Promise<unknown>): Promise<boolean> {
-    const { name, endpoint } = this.#options;
+    const { name } = this.#options;
     this.#isUncommitted = false;
     this.sql.isPrepared = this.random.chance(0.5);
     const startMs = this.now();
     const error = await run().then(() => undefined, failureOf);
-    const outcome = this.#outcomeAfter(error);
+    const isRejected = error !== undefined && isRejection(action, error);
+    const outcome = isRejected ? 'failed' : this.#outcomeAfter(error);
     round.operations.push({
       ...action,
-      endpoint: endpoint.name,
+      endpoint: this.endpoint,
       client: name,
       isPrepared: this.sql.isPrepared,
       startMs,
@@ -82,6 +92,7 @@ export class Client {
       outcome,
       ...(error && { error }),
     });
+    if (isRejected) return false;
     if (error !== undefined && (action.type === 'connect' || !isLockConflict(error)))
       this.sql.close();
     else if (outcome === 'failed') await this.sql.run('ROLLBACK').catch(() => this.sql.close());

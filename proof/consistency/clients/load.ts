@@ -3,8 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../../common/async/wait.ts';
 import { Random } from '../../random.ts';
 import { byStart, isProgress, type History, type Profile } from '../history.ts';
+import { readAllBalances } from './balances.ts';
 import { Client } from './client.ts';
-import { CYCLE_MS, readEverything, ROLES, TRUNCATER, type Role } from './roles.ts';
+import { CYCLE_MS, EXTENDED_ROLES, readEverything, ROLES, TRUNCATER, type Role } from './roles.ts';
 import { Round } from './round.ts';
 import { createTables } from './schema.ts';
 import { Session, type Endpoint } from './session.ts';
@@ -19,6 +20,11 @@ export interface SqlLoadOptions {
   readonly profile?: Profile;
   /** Divides the clients' pauses. Default: 1, about 40 operations a second on each endpoint. */
   readonly speed?: number;
+  /**
+   * Adds generated schemas, XA transactions and one-time events. The account then needs all
+   * privileges on its database, and `XA_RECOVER_ADMIN`.
+   */
+  readonly isExtended?: boolean;
 }
 
 const RECONNECT_MS = 500;
@@ -70,6 +76,9 @@ export class SqlLoad {
     this.#finalReaders = endpoints.map((endpoint) => this.#newClient('final reads', endpoint));
     for (const endpoint of endpoints) for (const role of ROLES) this.#start(role, endpoint);
     this.#start(TRUNCATER, first);
+    if (options.isExtended !== true) return;
+    for (const endpoint of endpoints)
+      for (const role of EXTENDED_ROLES) this.#start(role, endpoint);
   }
 
   /** The profile of the current round. */
@@ -177,11 +186,17 @@ export class SqlLoad {
   }
 
   async #readFinalState(round: Round): Promise<boolean> {
-    const { now } = this.#options;
+    const { now, isExtended = false } = this.#options;
     for (const deadline = now() + FINAL_READS_TIMEOUT_MS; now() < deadline;) {
       for (const client of this.#finalReaders) {
         this.#signal.throwIfAborted();
-        if ((await client.connect(round)) && (await readEverything(client, round))) return true;
+        const isRead =
+          (await client.connect(round)) &&
+          (await readEverything(client, round)) &&
+          (!isExtended || (await readAllBalances(client, round)));
+        // After XA, the gateway would close this session at the next failover.
+        if (isExtended) client.sql.close();
+        if (isRead) return true;
       }
       await this.#sleep(RECONNECT_MS);
     }

@@ -1,4 +1,6 @@
+import { creditByEvent, creditByXa } from './balances.ts';
 import type { Client } from './client.ts';
+import { useGeneratedSchema } from './generated.ts';
 import { insert, insertOnNewConnection, readAllInserts, readLatestInsert } from './inserts.ts';
 import { readAllLists, useLists } from './lists.ts';
 import { holdNamedLock, holdRowLock } from './locks.ts';
@@ -47,6 +49,24 @@ export const ROLES: readonly Role[] = [
   { name: 'named lock', turn: holdNamedLock, pauseMs: 150 },
   { name: 'read port', turn: readLatestInsert, pauseMs: 250, usesReadPort: true },
   { name: 'short-lived', turn: insertOnNewConnection, pauseMs: 200, windowMs: BURST },
+];
+
+/** In a truncating round, these writes would reveal the hung disk that the `TRUNCATE` hides. */
+const ifSteady =
+  (turn: Role['turn']): Role['turn'] =>
+  async (client, round) =>
+    round.profile === 'steady' && (await turn(client, round));
+
+/** Further clients of each endpoint, for the statements that are hardest to replicate. */
+export const EXTENDED_ROLES: readonly Role[] = [
+  {
+    name: 'schemas',
+    turn: ifSteady(useGeneratedSchema),
+    pauseMs: 500,
+    settings: 'lock_wait_timeout = 2',
+  },
+  { name: 'xa', turn: ifSteady(creditByXa), pauseMs: 300 },
+  { name: 'events', turn: ifSteady(creditByEvent), pauseMs: 1500 },
 ];
 
 /** One client has this role. Its timeout keeps a lost session's locks from stopping all writers. */

@@ -10,6 +10,10 @@ export class Round {
   readonly operations: Operation[] = [];
   /** The clients' turns that have not ended yet. */
   readonly inFlight = new Set<Promise<void>>();
+  /** The seeds of the generated schemas. */
+  readonly schemas = new Set<number>();
+  /** The number of scheduled events. */
+  events = 0;
   /** Whether the rows of the accounts and of the row lock exist. */
   isSetUp = false;
   hasEnded = false;

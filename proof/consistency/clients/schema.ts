@@ -2,6 +2,11 @@ import type { Client } from './client.ts';
 import type { Round } from './round.ts';
 import type { Session } from './session.ts';
 
+export const XA_TABLE = 'consistency_xa';
+/** Events take turns, because the operator cannot tell apart concurrent events on one table. */
+export const EVENT_TABLES = Array.from({ length: 8 }, (_, index) => `consistency_events_${index}`);
+const BALANCES = 'round INT, id INT, balance INT NOT NULL, PRIMARY KEY (round, id)';
+
 const TABLES = {
   consistency_registers: 'id INT PRIMARY KEY, value INT NOT NULL',
   consistency_lists: 'id INT PRIMARY KEY, items MEDIUMTEXT NOT NULL',
@@ -9,6 +14,7 @@ const TABLES = {
   consistency_locks: 'id INT PRIMARY KEY',
   consistency_inserts: 'round INT, value INT, PRIMARY KEY (round, value)',
   consistency_empty: 'id INT PRIMARY KEY',
+  ...Object.fromEntries([XA_TABLE, ...EVENT_TABLES].map((name) => [name, BALANCES])),
 };
 
 export const ACCOUNTS = 4;

@@ -52,6 +52,18 @@ function actionText(action: Action): string {
       return `scan the inserts → ${listText(action.values ?? [])}`;
     case 'replica read':
       return `read the latest insert${valueText(action)}`;
+    case 'xa prepare':
+      return `prepare an XA transaction that adds 1 to balance ${action.key}`;
+    case 'xa commit':
+      return `commit the XA transaction '${action.xid}'`;
+    case 'event':
+      return `create an event that adds 1 to balance ${action.key}`;
+    case 'generated DDL':
+    case 'generated SQL':
+      return `schema ${action.seed}: ${action.sql}`;
+    case 'balances':
+      return 'read the balances of XA transactions and events';
+    case 'xa recover':
     case 'connect':
     case 'setup':
     case 'truncate':

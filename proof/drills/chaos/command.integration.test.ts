@@ -8,13 +8,13 @@ import { skipWithout } from '../../../harness/stock-server.ts';
 import { SLOW, waitFor } from '../../../harness/wait.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { Stack } from '../stack/stack.ts';
-import { primaryOf } from '../stack/table.ts';
+import { primaryOf, withSql } from '../stack/table.ts';
 import type { Totals } from './summary.ts';
 
 const TIMEOUT_MS = 600_000;
 
 slowTest(
-  'a lost row fails its chaos round, which leaves a report',
+  'a lost row fails its chaos round, which leaves a report, and a difference fails the run',
   { timeout: TIMEOUT_MS },
   async (t) => {
     const [out, TMPDIR] = [temporaryDirectory('holdfast-chaos-'), temporaryDirectory('hf-')];
@@ -23,9 +23,12 @@ slowTest(
       { TMPDIR },
     );
     t.after(() => child.kill('SIGTERM'));
-    const deleteRow = async (): Promise<boolean> => {
+    const findStack = (): Promise<Stack> => {
       const name = readdirSync(TMPDIR).find((one) => one.startsWith('holdfast-drill-')) ?? '';
-      const stack = await Stack.find(join(TMPDIR, name));
+      return Stack.find(join(TMPDIR, name));
+    };
+    const deleteRow = async (): Promise<boolean> => {
+      const stack = await findStack();
       using root = await stack.root(await primaryOf(stack, t.signal));
       const [result] = await root.query<ResultSetHeader>(
         'DELETE FROM holdfast_chaos.consistency_inserts WHERE round > 1 LIMIT 1',
@@ -33,12 +36,24 @@ slowTest(
       return result.affectedRows === 1;
     };
     await waitFor('a row to delete', deleteRow, SLOW);
+    // The rounds do not compare this database, so only the operator can find the difference.
+    const stack = await findStack();
+    const primary = await primaryOf(stack, t.signal);
+    using root = await stack.root(primary);
+    await root.query('CREATE DATABASE other');
+    await root.query('CREATE TABLE other.t (id INT PRIMARY KEY) SELECT 1 AS id');
+    // The operator would notice sql_log_bin in a session of any other account.
+    await withSql(stack, primary, async (sql) => {
+      await sql.query('SET sql_log_bin = 0');
+      await sql.query('DELETE FROM other.t');
+    });
 
     const { code, stderr } = await ended;
     assert.equal(code, 1, stderr);
     assert.match(stderr, /^round 3, .*: FAILED$/m);
     assert.match(stderr, /^ {2}Repeat: npx holdfast chaos --seed 3 --round 3 --sql-only$/m);
     assert.match(stderr, /^0 of 1 rounds passed\.$/m);
+    assert.match(stderr, /^FAIL: .* differs from the primary .*`other`\.`t`/m);
     const report = join(out, readdirSync(out)[0] ?? '');
     assert.match(readFileSync(join(report, 'round.txt'), 'utf8'), /^lost write: /m);
     for (const file of ['timeline.html', 'report.json', 'logs/operator.log', 'history-operator'])
@@ -63,6 +78,8 @@ slowTest(
     assert.match(stderr, /programs: MySQL 8\.4/);
     const { faults, operations } = JSON.parse(stdout) as Pick<Totals, 'faults' | 'operations'>;
     assert.notDeepEqual(faults, {});
-    assert.ok((operations['insert']?.ok ?? 0) > 0, stdout);
+    for (const type of ['insert', 'generated DDL', 'xa commit', 'event'])
+      assert.ok((operations[type]?.ok ?? 0) > 0, stdout);
+    assert.match(stderr, /^All members have the same rows: /m);
   },
 );

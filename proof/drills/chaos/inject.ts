@@ -7,6 +7,7 @@ import { pathsIn, syncProxyName } from '../../../platform/local/stack/layout.ts'
 import { runningRecord, type SupervisorRecord } from '../../../platform/local/supervisor/record.ts';
 import { suspend, suspendSupervisor } from '../faults/processes.ts';
 import { inSteps, type Steps } from '../faults/steps.ts';
+import { afterComparison } from '../faults/switchover.ts';
 import type { Victim } from '../faults/victims.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { primaryOf } from '../stack/table.ts';
@@ -128,7 +129,7 @@ function begin(
       return undefined;
     }
     case 'switchover':
-      return stage.stack.order(OPERATOR_API.switchover);
+      return afterComparison(stage, () => stage.stack.order(OPERATOR_API.switchover));
     case 're-seed':
       return stage.stack.order(OPERATOR_API.discardData, { member: names[0], confirm: 'yes' });
     default:

@@ -4,6 +4,7 @@ import type { ChaosOptions } from '../options.ts';
 import type { Stage } from '../scenario.ts';
 import { OwnStages, type Common } from '../stages.ts';
 import { runChaos, type Chaos, type ChaosPlan, type Round, type RoundResult } from './chaos.ts';
+import { Comparison } from './comparison.ts';
 import { hostsOf } from './hosts.ts';
 import { inject } from './inject.ts';
 import { kindsFor } from './kinds.ts';
@@ -54,15 +55,20 @@ export async function runLocalChaos(
     };
     const abilities = { cuts: network !== null, diskFaults: injectors.diskFaults !== null };
     const kinds = kindsFor(sqlOnly, abilities, (fault) => inject(fault, injectors));
+    const comparison = new Comparison(stage.stack.dataDir);
     const play = (round: Round<Stage>): Promise<RoundResult> =>
-      playRound(round, { stage, sql, pool, options, healMs: plan.healMs });
+      playRound(round, { stage, sql, comparison, pool, options, healMs: plan.healMs });
     const chaos = await runChaos({ ...plan, kinds, play }, stage);
     if (unused > 0) chaos.totals.faults['unused disk fault'] = unused;
+    const complaints = [
+      ...chaos.complaints,
+      ...(stage.signal.aborted ? [] : await comparison.verify(stage)),
+    ];
     const { rounds, passedRounds } = chaos.totals;
     // An interruption alone is no reason to keep the stack's data.
-    const isClean = stage.signal.aborted ? passedRounds === rounds : chaos.complaints.length === 0;
+    const isClean = stage.signal.aborted ? passedRounds === rounds : complaints.length === 0;
     stages.went(isClean ? 'well' : 'badly');
-    return { ...chaos, skipped };
+    return { ...chaos, complaints, skipped };
   } finally {
     await stages.end();
   }

@@ -7,12 +7,14 @@ import type { ChaosOptions } from '../options.ts';
 import type { Damage, Fault, Stage } from '../scenario.ts';
 import { differences } from '../stack/table.ts';
 import type { Round, RoundResult } from './chaos.ts';
+import type { Comparison } from './comparison.ts';
 import type { Pool } from './pool.ts';
 import type { SqlChecks, SqlRound } from './sql-checks.ts';
 
 interface Context {
   readonly stage: Stage;
   readonly sql: SqlChecks;
+  readonly comparison: Comparison;
   readonly pool: Pool | null;
   readonly options: ChaosOptions;
   readonly healMs: number;
@@ -20,7 +22,7 @@ interface Context {
 
 /** Runs a round with SQL clients, and saves a report if it fails. */
 export async function playRound(round: Round<Stage>, context: Context): Promise<RoundResult> {
-  const { sql, pool, options } = context;
+  const { sql, comparison, pool, options } = context;
   let checked: SqlRound | undefined;
   // The commits of other clients would reveal a hung disk that a TRUNCATE hides.
   const mayOthersWrite = round.isTruncating !== true;
@@ -34,6 +36,7 @@ export async function playRound(round: Round<Stage>, context: Context): Promise<
     complaints: [
       ...(checked?.findings ?? []).map((one) => describeFinding(one)),
       ...(pool?.takeViolations() ?? []),
+      ...(await comparison.takeViolations()),
       ...others.complaints,
     ],
     operations: checked?.history.operations ?? [],

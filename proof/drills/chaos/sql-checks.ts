@@ -74,9 +74,8 @@ export class SqlChecks implements AsyncDisposable {
     using root = await stack.root(await primaryOf(stack, signal));
     await root.query(`CREATE DATABASE ${CHAOS_DATABASE}`);
     await root.query(`CREATE USER ${USER} IDENTIFIED BY ?`, [login.password]);
-    await root.query(
-      `GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP ON ${CHAOS_DATABASE}.* TO ${USER}`,
-    );
+    await root.query(`GRANT ALL ON ${CHAOS_DATABASE}.* TO ${USER}`);
+    await root.query(`GRANT XA_RECOVER_ADMIN ON *.* TO ${USER}`);
     const endpoints = GATEWAYS.map((name, gateway) => ({ name, gateway, ...address, ...login }));
     const startMs = stage.now();
     const now = (): number => stage.now() - startMs;
@@ -86,6 +85,7 @@ export class SqlChecks implements AsyncDisposable {
       now,
       signal,
       profile: 'steady',
+      isExtended: true,
     });
     // Each fault starts its own round.
     await load.endRound();

@@ -7,6 +7,7 @@ import { delayedKillScript, killScript } from '../../../platform/kubernetes/proc
 import { kubernetesStack } from '../../../platform/kubernetes/running-stack.ts';
 import { purgeBinlogs, reseeded, serverUuid } from '../faults/data.ts';
 import { inSteps } from '../faults/steps.ts';
+import { afterComparison } from '../faults/switchover.ts';
 import { primaryOf } from '../stack/table.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
 import { demand, runCommand } from './commands.ts';
@@ -195,12 +196,13 @@ export const replicasWiped: ClusterFault = inSteps(async (stage, steps) => {
  * @returns the operator's response
  */
 export async function orderSwitchover(
-  { stack }: ClusterStage,
+  stage: ClusterStage,
   to?: string,
   force = false,
 ): Promise<string> {
   const request = switchoverCommand(to, force);
-  return (await kubernetesStack(stack.kubectl.namespace).sendToOperator(request)).text;
+  const stack = kubernetesStack(stage.stack.kubectl.namespace);
+  return (await afterComparison(stage, () => stack.sendToOperator(request))).text;
 }
 
 export const forcedSwitchover: ClusterFault = inSteps(async (stage, steps) => {

@@ -1,6 +1,7 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { until } from '../../../common/async/wait.ts';
 import { DATABASE, OPERATOR_DATABASE } from '../../../common/names.ts';
+import { rowsFingerprint } from '../../../servers/mysql/row-fingerprint.ts';
 import type { DrillContext } from '../scenario.ts';
 import { EFFECT_MS, type StackUnderTest } from './under-test.ts';
 
@@ -70,7 +71,7 @@ export interface Contents {
   readonly name: string;
   /** The member's `gtid_executed`. */
   readonly executed: string;
-  /** The `CHECKSUM TABLE` results, by table name. */
+  /** The fingerprints of the rows, by table name. */
   readonly checksums: Readonly<Record<string, string>>;
 }
 
@@ -111,15 +112,18 @@ const contentsOf = (stack: StackUnderTest, name: string): Promise<Contents> =>
   withSql(stack, name, async (sql) => {
     const executed = await valueIn(sql, '@@global.gtid_executed');
     const [tables] = await sql.query<RowDataPacket[]>(
-      `SELECT CONCAT(table_schema, '.', table_name) AS name FROM information_schema.tables
+      `SELECT table_schema AS db, table_name AS name FROM information_schema.tables
       WHERE table_schema IN (?) AND table_type = 'BASE TABLE'`,
       [COMPARED],
     );
-    const names = tables.map((table) => String(table['name'])).sort();
-    const [rows] = await sql.query<RowDataPacket[]>(`CHECKSUM TABLE ${names.join(', ')}`);
+    const reader = { query: async (text: string) => (await sql.query<RowDataPacket[]>(text))[0] };
+    const checksums: Record<string, string> = {};
+    for (const row of tables) {
+      const table = { database: String(row['db']), name: String(row['name']) };
+      checksums[`${table.database}.${table.name}`] = await rowsFingerprint(reader, table);
+    }
     if ((await valueIn(sql, '@@global.gtid_executed')) !== executed) {
       throw new Error(`${name} committed a transaction while its tables were being checksummed.`);
     }
-    const checksums = rows.map((row) => [String(row['Table']), String(row['Checksum'])]);
-    return { name, executed, checksums: Object.fromEntries(checksums) };
+    return { name, executed, checksums };
   });
