@@ -149,6 +149,28 @@ for (const [what, fault] of Object.entries(FAULTS)) {
   });
 }
 
+slowTest('a session that waits for a hung event scheduler is not killed', OPTIONS, async (t) => {
+  const { old } = await begin(t);
+  using session = await old.connect('operator');
+  await session.query('CREATE EVENT holdfast.tick ON SCHEDULE EVERY 1 SECOND DO DO 0');
+  const select = async (sql: string) =>
+    (await session.query({ sql, rowsAsArray: true }))[0] as unknown[];
+  const rule = inject(t, old, { operations: ['write'], files: ['redo log'] });
+  const committing = `SELECT 1 FROM performance_schema.threads
+    WHERE NAME = 'thread/sql/event_scheduler' AND PROCESSLIST_STATE = 'waiting for handler commit'`;
+  await within(30_000, 'a hung scheduler', async () => (await select(committing)).length > 0);
+  const lock = operator.context.locks.of(old.name);
+  await assert.rejects(lock.run('SET GLOBAL event_scheduler = OFF', 200), {
+    name: 'DeadlineError',
+  });
+  assert.equal(await lock.takeFromOther(), false);
+  const waiting = `SELECT command FROM information_schema.processlist
+    WHERE state = 'Waiting for the scheduler to stop'`;
+  assert.deepEqual(await select(waiting), [['Query']]);
+  rule.remove();
+  await cluster.member(await waitUntilHealthy(operator, 90_000)).run('DROP EVENT holdfast.tick');
+});
+
 /** Longer than the operator tolerates a hung file operation. */
 const PATIENCE_MS = 15_000;
 

@@ -36,7 +36,24 @@ export const TAKE_CLONE_LOCK = `DO GET_LOCK('${CLONE_LOCK}', 0)`;
 export const RELEASE_CLONE_LOCK = `DO RELEASE_LOCK('${CLONE_LOCK}')`;
 export const CLONER = `SELECT IS_USED_LOCK('${CLONE_LOCK}') AS cloner`;
 const SESSION_TIMEOUTS = `SET SESSION wait_timeout = ${IDLE_SECONDS}, SESSION lock_wait_timeout = 5`;
-const HOLDERS = 'SELECT IS_USED_LOCK(?) AS id, IS_USED_LOCK(?) AS marked';
+/**
+ * A session that waits for the event scheduler must not be killed. KILL does not end that wait, and
+ * can deadlock mysqld for good: it locks the session, and then waits for the scheduler's mutex.
+ */
+const HOLDERS = `SELECT IS_USED_LOCK(?) AS id, IS_USED_LOCK(?) AS marked,
+  EXISTS (SELECT 1 FROM performance_schema.threads
+    WHERE PROCESSLIST_STATE = 'Waiting for the scheduler to stop'
+      AND PROCESSLIST_ID = IS_USED_LOCK('${MEMBER_LOCK}')) AS mustSurvive`;
+
+/** Reads who holds the member's lock and the lock `mark`; undefined if no KILL may follow. */
+async function killableHolder(
+  session: AdminSession | undefined,
+  mark: string,
+): Promise<Row | undefined> {
+  const [row] =
+    (await session?.query(HOLDERS, CONNECT_MS, [MEMBER_LOCK, mark]).catch(() => undefined)) ?? [];
+  return Number(row?.['mustSurvive']) === 1 ? undefined : row;
+}
 
 /** The dependencies of the members' locks. */
 export interface LockAccess {
@@ -119,10 +136,7 @@ export class MemberLock {
    */
   async takeFromOther(): Promise<boolean> {
     const session = await this.#open().catch(() => undefined);
-    const holder = await session
-      ?.query('SELECT IS_USED_LOCK(?) AS id', CONNECT_MS, [MEMBER_LOCK])
-      .catch(() => undefined);
-    const id = Number(holder?.[0]?.['id'] ?? 0);
+    const id = Number((await killableHolder(session, MEMBER_LOCK))?.['id'] ?? 0);
     if (id > 0 && id !== this.#session?.id) {
       await session?.query(`KILL ${id}`, CONNECT_MS).catch(() => undefined);
     }
@@ -255,8 +269,7 @@ export class MemberLock {
     this.release();
     const mark = this.#mark;
     const other = await this.#open().catch(() => undefined);
-    const [holders] =
-      (await other?.query(HOLDERS, CONNECT_MS, [MEMBER_LOCK, mark]).catch(() => undefined)) ?? [];
+    const holders = await killableHolder(other, mark);
     if (holders?.['id'] === session.id && holders['marked'] === session.id) {
       await other?.query(`KILL ${session.id}`, CONNECT_MS).catch(() => undefined);
     }
