@@ -11,13 +11,9 @@ import { readAlter, readCreate, type Reference } from './dump/tables.ts';
 import { IN_PLACE, Refusal, SqlError } from './errors.ts';
 import type { DumpSession } from './session.ts';
 import { queryEdits, stagedDefinition } from './staged.ts';
+import { Transactions } from './transactions.ts';
 import { checkWarnings, NO_PARENT, WRONG_ENCODING } from './warnings.ts';
 import type { Workspace } from './workspace.ts';
-
-/**
- * Small INSERT statements share a transaction of this size, since each commit waits for a replica.
- */
-const TRANSACTION_BYTES = 512 * 1024;
 
 const ER_WRONG_AUTO_KEY = 1075;
 const ER_WARN_ALLOWED_PACKET_OVERFLOWED = 1301;
@@ -46,7 +42,9 @@ function remedyFor({ errno, message }: SqlError): string {
 export class Loader {
   readonly #session: DumpSession;
   readonly #workspace: Workspace;
-  #uncommittedBytes = 0;
+  readonly #transactions: Transactions;
+  /** The tables with generated columns, functional indexes or CHECK constraints. */
+  readonly #computing = new Set<string>();
   readonly #objects: ObjectName[] = [];
   /** The tables whose foreign keys still need validation, keyed by database. */
   readonly unchecked = new Map<string, Set<string>>();
@@ -55,6 +53,7 @@ export class Loader {
   constructor(session: DumpSession, workspace: Workspace) {
     this.#session = session;
     this.#workspace = workspace;
+    this.#transactions = new Transactions(session, workspace);
   }
 
   /**
@@ -149,6 +148,7 @@ export class Loader {
   }
 
   async #dispatch(step: Step): Promise<void> {
+    if (this.#computing.size > 0) await this.#transactions.before(step);
     switch (step.kind) {
       case 'skip':
       case 'create database':
@@ -189,7 +189,7 @@ export class Loader {
     const warnings = warningStatus > 0 ? await this.#session.query('SHOW WARNINGS') : [];
     if (warnings.some(([, code]) => Number(code) === ER_WARN_ALLOWED_PACKET_OVERFLOWED))
       cursor.refuse('builds a value larger than max_allowed_packet. Raise that in mysql.config');
-    await this.#commitAfter(sql);
+    await this.#transactions.after(sql);
   }
 
   async #define(step: TableStep): Promise<void> {
@@ -198,9 +198,10 @@ export class Loader {
     // Skip the placeholder table that a dump creates for each view, because the placeholder can
     // exceed MySQL's row size limit.
     if (plan.database(database).objects.has(`VIEW ${name}`)) return;
-    const { edits, references, counterIndex, queryStart } = (
+    const { edits, references, counterIndex, queryStart, hasExpressions } = (
       kind === 'create' ? readCreate : readAlter
     )(step);
+    if (hasExpressions) this.#computing.add(qualified(database, name));
     const all = [
       ...edits,
       ...references.map((reference) => ({ ...reference, text: bytesOf(this.#parent(reference)) })),
@@ -232,7 +233,7 @@ export class Loader {
         for (const name of tables.keys()) this.#checkLater({ database: source, name });
       return this.#execute(step, edits, false);
     });
-    await this.#commitAfter(sql);
+    await this.#transactions.after(sql);
   }
 
   /**
@@ -253,7 +254,10 @@ export class Loader {
       edited(statement.sql, [...edits, qualifier, ...more]),
       checksKeys ? settings : { ...settings, foreign_key_checks: 'off' },
     );
-    if (warningStatus > 0) await checkWarnings(this.#session, this.#workspace, step);
+    // A restore has the stored values, so a warning is about an expression, as it was for the original write.
+    const isExpected =
+      this.#workspace.plan.isRestore && this.#computing.has(qualified(step.database, step.name));
+    if (warningStatus > 0 && !isExpected) await checkWarnings(this.#session, this.#workspace, step);
     return affectedRows;
   }
 
@@ -265,13 +269,6 @@ export class Loader {
 
   #checkLater({ database, name }: Named): void {
     this.unchecked.set(database, (this.unchecked.get(database) ?? new Set<string>()).add(name));
-  }
-
-  async #commitAfter(sql: string): Promise<void> {
-    this.#uncommittedBytes += sql.length;
-    if (this.#uncommittedBytes < TRANSACTION_BYTES) return;
-    await this.#session.query('COMMIT');
-    this.#uncommittedBytes = 0;
   }
 
   /**

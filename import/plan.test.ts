@@ -162,3 +162,14 @@ test('import --check reads from a pipe, and needs no running stack', () => {
   assert.equal(status, 0);
   assert.match(stdout, /would import 4 tables, 1 procedure, 1 trigger, 1 view into blog$/m);
 });
+
+test('warns about stored columns that are computed in the time zone of the dump', async () => {
+  const { notes } = await planOf(`USE d;
+    CREATE TABLE a (at TIMESTAMP PRIMARY KEY, day DATE AS (DATE(\`at\`)) STORED);
+    CREATE TABLE b (n INT PRIMARY KEY, at DATETIME AS (from_unixtime(n)) STORED);
+    CREATE TABLE c (at TIMESTAMP PRIMARY KEY, n INT, twice INT AS (2 * n) STORED, day DATE AS (DATE(at)));`);
+  assert.match(
+    notes.lines().join('\n'),
+    /^Warning: a dump lacks generated values.* in: d.a, d.b$/m,
+  );
+});

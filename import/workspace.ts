@@ -107,6 +107,11 @@ export class Workspace {
     return this.staging(source).replace('_new_', '_old_');
   }
 
+  /** The quoted name of a table into which the loader inserts: see transactions.ts. */
+  get zoneMarker(): string {
+    return qualified(`${this.loader.user}_old_0`, this.loader.user);
+  }
+
   /** The name under which a table gets its triggers in the target database. */
   arriving(source: string, table: string): string {
     return `${this.loader.user}_${[...this.plan.database(source).tables.keys()].indexOf(table)}`;
@@ -149,6 +154,7 @@ export class Workspace {
           `CREATE DATABASE ${this.replaced(source)}`,
         ];
       }),
+      `CREATE TABLE ${this.zoneMarker} (id BIGINT PRIMARY KEY, at TIMESTAMP, h INT AS (HOUR(at)) STORED)`,
     );
     await this.grant(root, existing);
   }
@@ -180,6 +186,7 @@ export class Workspace {
         [STAGING_PRIVILEGES, this.staging(source), loader],
         ['REFERENCES', target, loader],
         [STAGING_PRIVILEGES, this.staging(source), definer],
+        ['INSERT', this.replaced(source), loader],
         [STAGING_PRIVILEGES, this.replaced(source), definer],
         ['ALL', target, definer],
       ]),

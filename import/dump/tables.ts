@@ -4,6 +4,7 @@ import {
   removal,
   splitList,
   type Token,
+  unquoted,
 } from '../../common/sql/dump-tokens.ts';
 import type { Named } from '../../common/sql/token-cursor.ts';
 import { SCRATCH_SERVER } from '../errors.ts';
@@ -39,6 +40,8 @@ export interface Definition {
   readonly references: readonly Reference[];
   /** False only if the statement is known not to add a primary key. */
   readonly hasPrimaryKey: boolean;
+  /** Whether it may define a generated column, a functional index or a CHECK constraint. */
+  readonly hasExpressions: boolean;
   /**
    * An edit that adds an index on the AUTO_INCREMENT column. Unlike MyISAM, InnoDB requires an
    * index that starts with that column.
@@ -49,6 +52,22 @@ export interface Definition {
 }
 
 const has = (tokens: readonly Token[], words: string): boolean => findWords(tokens, words) !== -1;
+
+const hasExpressions = (tokens: readonly Token[]): boolean =>
+  ['AS (', 'CHECK (', '( (', ', ('].some((words) => has(tokens, words));
+
+/** Whether a stored generated column reads a TIMESTAMP column, or converts a Unix time. */
+function storesLocalTimes(items: readonly (readonly Token[])[]): boolean {
+  const nameOf = (token: Token): string => unquoted(token).toUpperCase();
+  const zoned = items.flatMap(([name, type]) =>
+    name && type?.word === 'TIMESTAMP' ? nameOf(name) : [],
+  );
+  return items.some(
+    (item) =>
+      has(item, 'STORED') &&
+      item.some((token) => token.depth > 1 && [...zoned, 'FROM_UNIXTIME'].includes(nameOf(token))),
+  );
+}
 
 function appendedTo(item: readonly Token[], text: string): Edit {
   const end = item.at(-1)?.end ?? 0;
@@ -70,10 +89,16 @@ export function readCreate(step: TableStep, notes?: Notes): Definition {
   const options = tokens.slice(closing + 1);
   const counter = splitList(list, 1).find((item) => has(item, 'AUTO_INCREMENT'))?.[0];
   const listEnd = tokens[closing]?.start ?? 0;
+  if (storesLocalTimes(splitList(list, 1)))
+    notes?.add(
+      "Warning: a dump lacks generated values, so they are computed in its time zone, and can differ from the source's in",
+      `${step.database}.${step.name}`,
+    );
   return {
     edits: convertOptions(step, options, notes),
     references: referencesIn(step, list),
     hasPrimaryKey: has(list, 'PRIMARY KEY') || query?.word === 'LIKE',
+    hasExpressions: hasExpressions(list) || query?.word === 'LIKE',
     counterIndex: counter && { start: listEnd, end: listEnd, text: `, KEY (${counter.text})` },
     queryStart: query?.start,
   };
@@ -103,6 +128,7 @@ export function readAlter(step: TableStep, notes?: Notes): Definition {
     edits: convertOptions(step, options.flat(), notes),
     references: referencesIn(step, tokens),
     hasPrimaryKey: has(tokens, 'PRIMARY KEY'),
+    hasExpressions: hasExpressions(tokens),
     counterIndex: modified && appendedTo(modified, `, ADD KEY (${counter?.text})`),
     queryStart: undefined,
   };
