@@ -12,6 +12,7 @@ import { storesLowerCaseNames } from '../../import/name-case.ts';
 import { check, Plan } from '../../import/plan.ts';
 import { asRootOnPrimary } from '../../import/primary.ts';
 import { brokenKeys, missingDefiners } from '../../maintenance/restore/references.ts';
+import { type ExportRequest, UNREPLICATED_VARIABLES } from '../../maintenance/restore/request.ts';
 import { importTarget } from '../database/adapters.ts';
 import { transferToOwners } from '../database/import-owners.ts';
 import { contents, counted, interruption } from '../database/import.ts';
@@ -79,9 +80,10 @@ async function run(job: Job): Promise<void> {
   if (isThere('TABLE') || isThere('VIEW')) return await refuse(job);
   const isCopy = from.database !== to.database || from.table !== to.table;
   const request = { ...from, target: targetOf(options), cluster: options.cluster, isCopy };
+  const globals = await asRootOnPrimary(cluster, globalsOf);
   const exporter = await platformAt(options).exporter();
   await using file = await DumpFile.from(
-    exporter({ ...request, newTable: to.table, existing }, signal),
+    exporter({ ...request, newTable: to.table, existing, globals }, signal),
   );
   const onProgress = (): void => progress.busy('Checking', file.progress);
   // The original's account has no privileges on a copy, so a copy's objects get another definer.
@@ -127,6 +129,11 @@ function reworded(error: unknown): never {
         'restore under another name with --as',
       );
   throw error;
+}
+
+async function globalsOf(root: Root): Promise<ExportRequest['globals']> {
+  const pairs = UNREPLICATED_VARIABLES.map((name) => `'${name}', @@global.${name}`);
+  return (await root<ExportRequest['globals']>(`SELECT JSON_OBJECT(${pairs.join()})`))[0];
 }
 
 async function namesIn(root: Root, database: string): Promise<readonly string[]> {

@@ -1,17 +1,10 @@
-import {
-  type Edit,
-  edited,
-  findWords,
-  splitList,
-  type Token,
-  tokenize,
-} from '../../common/sql/dump-tokens.ts';
+import { type Edit, edited, findWords, type Token } from '../../common/sql/dump-tokens.ts';
 import { bytesOf } from '../../common/sql/latin1.ts';
 import { quoted } from '../../common/sql/quote.ts';
+import { readDefinition, spanOf } from './definition.ts';
 
 const span = (tokens: readonly Token[], text = ''): Edit => ({
-  start: tokens[0]?.start ?? 0,
-  end: tokens.at(-1)?.end ?? 0,
+  ...spanOf(tokens),
   text,
 });
 
@@ -22,9 +15,8 @@ const span = (tokens: readonly Token[], text = ''): Edit => ({
  * @param name the new name of a single table; undefined if its whole database is copied
  */
 export function definitionOfCopy(sql: string, name: string | undefined): string {
-  const tokens = [...tokenize(sql, { hasEscapes: true, hasAnsiQuotes: false })];
-  const closing = tokens.findIndex(({ word, depth }) => word === ')' && depth === 0);
-  const edits = splitList(tokens.slice(4, closing), 1).flatMap((item): readonly Edit[] => {
+  const { tokens, items } = readDefinition(sql);
+  const edits = items.flatMap((item): readonly Edit[] => {
     const [first] = item;
     if (first?.word !== 'CONSTRAINT') return [];
     // The names of CHECK constraints must be unique in a database, so MySQL generates new ones.

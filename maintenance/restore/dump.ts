@@ -13,7 +13,10 @@ import type { MigrationSession } from '../../migrate/session.ts';
 import { READ_SETTINGS } from '../../migrate/snapshot/snapshot.ts';
 import { tablesOf } from '../../migrate/snapshot/tables.ts';
 import { definitionOfCopy } from './copy-definition.ts';
+import { exactDefinition, exactView } from './exact-definition.ts';
 import type { ExportRequest } from './request.ts';
+import { rowGroups } from './row-groups.ts';
+import { settingsSql, USUAL_SETTINGS } from './writer-settings.ts';
 
 /*
  * Writes a dump for import/. It reads rows as an online migration does, because mysqldump rounds
@@ -23,7 +26,7 @@ import type { ExportRequest } from './request.ts';
 /** An import refuses a dump that has this header and lacks the footer. */
 const HEADER = `SET @old_sql_mode = @@sql_mode;
 SET NAMES utf8mb4;
-SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', time_zone = '+00:00', foreign_key_checks = 0;
+${settingsSql(USUAL_SETTINGS)}, foreign_key_checks = 0;
 SET explicit_defaults_for_timestamp = ON, sql_generate_invisible_primary_key = OFF;
 `;
 const FOOTER = 'SET sql_mode = @old_sql_mode;\n';
@@ -70,15 +73,33 @@ async function* tableText(
   { isCopy, newTable }: ExportRequest,
   progress: Progress,
 ): AsyncGenerator<string> {
-  const sql = isCopy ? definitionOfCopy(table.sql, newTable) : table.sql;
+  const exact = { ...table, sql: await exactDefinition(reader, table) };
+  const sql = isCopy ? definitionOfCopy(exact.sql, newTable) : exact.sql;
   for (const statement of [sql, droppedDefaults(sql) ?? []].flat()) yield `${statement};\n`;
   let rows = 0;
-  for await (const batch of await batchesOf(reader, { ...table, estimatedBytes: 0 })) {
-    for (const statement of batch.statements(quoted(newTable ?? table.name)))
-      yield `${statement};\n`;
-    rows += batch.rows;
-    progress.busy('Backup', `reading ${table.name}: ${rows.toLocaleString('en-US')} rows`);
+  let inexactRows = 0;
+  for await (const { settings, condition, isExact, rowsAfter } of rowGroups(reader, exact)) {
+    if (settings !== USUAL_SETTINGS) yield `${settingsSql(settings)};\n`;
+    for await (const batch of await batchesOf(reader, { ...table, estimatedBytes: 0 }, condition)) {
+      for (const statement of batch.statements(quoted(newTable ?? table.name)))
+        yield `${statement};\n`;
+      rows += batch.rows;
+      if (!isExact) inexactRows += batch.rows;
+      progress.busy('Backup', `reading ${table.name}: ${rows.toLocaleString('en-US')} rows`);
+    }
+    if (rows !== (rowsAfter ?? rows))
+      throw new Problem(
+        `Read ${rows} rows of ${printable(table.name)} instead of ${rowsAfter}. Restore everything into a new data directory instead.`,
+        { code: 'RESTORE_FAILED' },
+      );
+    if (settings !== USUAL_SETTINGS) yield `${settingsSql(USUAL_SETTINGS)};\n`;
   }
+  if (inexactRows > 0)
+    progress.done(
+      'Warning',
+      `generated values change in up to ${inexactRows.toLocaleString('en-US')} rows of ${table.name}, because no session of this cluster ` +
+        'computes the ones in the backup. To read those, restore everything into a new data directory.',
+    );
 }
 
 /** An import evaluates only plain strings in these settings. */
@@ -118,9 +139,19 @@ export async function* dumpText(
     throw notFound(`table ${database.name}.${request.table}`, nearest(request.table, names));
   }
   const name = bytesOf(quoted(database.name));
+  // The objects were read in the default mode, which affects how MySQL prints them.
+  await reader.query('COMMIT');
+  await reader.query(`${settingsSql(USUAL_SETTINGS)}, sql_require_primary_key = OFF`);
+  await reader.query(`USE ${quoted(database.name)}`);
+  for (const [variable, value] of Object.entries(request.globals ?? {}))
+    await reader.query(
+      `SET SESSION ${quoted(variable)} = ${typeof value === 'number' ? value : literal(value)}`,
+    );
   yield `${HEADER}CREATE DATABASE IF NOT EXISTS ${name} COLLATE ${database.collation};\nUSE ${name};\n`;
   for (const object of objects) {
     if (object.type === 'TABLE') yield* tableText(reader, object, request, progress);
+    else if (object.type === 'VIEW')
+      yield objectText({ ...object, sql: await exactView(reader, object) });
     else yield objectText(object);
   }
   yield FOOTER;

@@ -1,4 +1,5 @@
 import { literals, qualified, quoted } from '../../common/sql/quote.ts';
+import { floatDefault } from '../copy/float-default.ts';
 import { Rejected } from '../errors.ts';
 import { blocker, type Finding } from './finding.ts';
 import { columnOf, ON_SOURCE } from './remedies.ts';
@@ -55,11 +56,7 @@ export async function lossyDefaults(schema: Schema): Promise<readonly Finding[]>
   for (const { db, owner, name, shown } of columns) {
     const table = qualified(db, owner);
     const column = quoted(name);
-    // DEFAULT() needs a row, but the table may be empty. So query a derived table, which inherits
-    // the column's default and always has one row.
-    const sql = `SELECT DEFAULT(v) * 1e0 FROM
-      (SELECT t.${column} AS v FROM (SELECT 1) AS one LEFT JOIN ${table} AS t ON FALSE LIMIT 1) AS d`;
-    const exact = await schema.source.value(sql).catch((error: unknown) => {
+    const exact = await floatDefault(schema.source, table, column).catch((error: unknown) => {
       if (!(error instanceof Rejected && DROPPED.has(error.errno))) throw error;
     });
     if (exact === undefined || Number(exact) === Math.fround(Number(shown))) continue;

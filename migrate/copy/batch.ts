@@ -50,13 +50,15 @@ export class Batch {
 
   add(row: Row): void {
     let at = 0;
-    const values = this.#columns.map(({ type }) => {
+    const values = this.#columns.map(({ type, fallback }) => {
       const isNumbered = type === 'enum' || type === 'set';
       const value = row[at++] ?? null;
       const detail = isNumbered || type === 'json' ? row[at++] : undefined;
       if (value === null) return 'NULL';
       this.bytes += value.length;
       if (type === 'enum' && value === '0') this.#enumErrors += 1;
+      // An empty VECTOR has no literal. It is what ALTER TABLE gives to existing rows.
+      if (type === 'vector' && value === '' && fallback === 'IMPLICIT') return 'DEFAULT';
       if (isNumbered) return String(BigInt(value));
       const expression = type === 'json' ? jsonExpression(value, detail ?? '') : undefined;
       if (expression !== undefined) return expression;

@@ -14,6 +14,7 @@ import { Batch, type Row } from './batch.ts';
 export async function batchesOf(
   reader: MigrationSession,
   table: Table,
+  condition = 'TRUE',
 ): Promise<AsyncIterable<Batch>> {
   const columns = (await columnsOf(reader, table)).filter(({ generation }) => generation === null);
   const { connection } = reader.connection as unknown as {
@@ -34,7 +35,7 @@ export async function batchesOf(
   const values = columns.flatMap(exactValue).join() || '1';
   connection
     .query({
-      sql: bytesOf(`SELECT ${values} FROM ${table.path} AS t USE INDEX ()`),
+      sql: bytesOf(`SELECT ${values} FROM ${table.path} AS t USE INDEX () WHERE ${condition}`),
       rowsAsArray: true,
       typeCast: (field) => field.string('latin1'),
     })

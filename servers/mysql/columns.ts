@@ -15,12 +15,15 @@ export interface Column {
   /** The data type without length or attributes, such as `varchar`. */
   readonly type: string;
   readonly generation: 'VIRTUAL' | 'STORED' | null;
+  /** `IMPLICIT` if it is NOT NULL and has no default, so that MySQL uses its type's zero value. */
+  readonly fallback?: 'IMPLICIT' | null;
 }
 
 /** Lists a table's columns, including invisible ones. The list is empty if there is no such table. */
 export async function columnsOf(reader: Reader, table: TableName): Promise<readonly Column[]> {
   const rows = await reader.query(`SELECT COLUMN_NAME AS name, CONVERT(DATA_TYPE, CHAR) AS type,
-      REGEXP_SUBSTR(EXTRA, 'VIRTUAL|STORED') AS generation FROM information_schema.COLUMNS
+      REGEXP_SUBSTR(EXTRA, 'VIRTUAL|STORED') AS generation,
+      IF(IS_NULLABLE = 'NO' AND COLUMN_DEFAULT IS NULL, 'IMPLICIT', NULL) AS fallback FROM information_schema.COLUMNS
     WHERE TABLE_SCHEMA = ${literal(table.database)} AND TABLE_NAME = ${literal(table.name)}
     ORDER BY ORDINAL_POSITION`);
   return rows as readonly unknown[] as readonly Column[];
