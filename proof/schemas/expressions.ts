@@ -43,6 +43,7 @@ const FORMS: Readonly<Record<Family, readonly (readonly [sql: string, type: stri
     ['UPPER(LEFT(#, 8))', 'VARCHAR(16)'],
     ["CONCAT(LEFT(#, 30), '|')", 'VARCHAR(32)'],
     ["CONCAT(LEFT(#, 4), 'é')", 'VARCHAR(8)'],
+    ["CONCAT(CHAR_LENGTH(#), '😀')", 'VARCHAR(8)'],
     ["REPLACE(LEFT(#, 20), '''', '\\\\')", 'VARCHAR(40)'],
     ['CRC32(#)', 'INT UNSIGNED'],
     ["IF(# LIKE '2%', CAST(# AS DATETIME), NULL)", 'DATETIME'],

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { slowTest } from '../../testing/tiers.ts';
+import { generateSchema, type Session } from './generate.ts';
+import { richest, runSchemas } from './testing/run.ts';
+
+const generated = (
+  first: number,
+  count: number,
+): readonly (readonly [number, readonly Session[]])[] =>
+  Array.from({ length: count }, (_, at) => [first + at, generateSchema(first + at)]);
+
+/** Rows from two time zones. The first has no time, so it does not send its zone to the replicas. */
+const BOOKINGS: readonly Session[] = [
+  [
+    `CREATE TABLE s0_t0 (n INT PRIMARY KEY, at TIMESTAMP NULL, booked_on DATE AS (DATE(at)) STORED UNIQUE,
+      hour INT AS (HOUR(at)) STORED)`,
+    'INSERT INTO s0_t0 (n, at) VALUES (1, NULL)',
+    "INSERT INTO s0_t0 (n, at) VALUES (2, '2026-01-02 12:00')",
+    "SET time_zone = '-05:00'",
+    "INSERT INTO s0_t0 (n, at) VALUES (3, '2026-01-01 21:30')",
+  ],
+];
+
+test('a few schemas are unchanged on every path', { timeout: 600_000 }, async (t) => {
+  const schemas = new Map([[0, BOOKINGS], ...generated(1, 3)]);
+  assert.deepEqual(
+    await runSchemas({ schemas, tables: () => ['s0_t0'], log: (line) => t.diagnostic(line) }),
+    [],
+  );
+});
+
+slowTest('200 generated schemas are unchanged on every path', { timeout: 3_600_000 }, async (t) => {
+  const schemas = new Map(generated(1, 200));
+  assert.deepEqual(
+    await runSchemas({
+      schemas,
+      tables: (content) => richest(content, 2),
+      log: (line) => t.diagnostic(line),
+    }),
+    [],
+  );
+});
