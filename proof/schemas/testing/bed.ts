@@ -74,8 +74,9 @@ export class Bed implements AsyncDisposable {
 
   /** Runs a command, and records a finding if it fails. */
   async succeeds(path: string, ...args: readonly string[]): Promise<boolean> {
-    const { code, stderr } = await this.holdfast(...args);
-    if (code !== 0) this.report(`${path}: holdfast ${args.join(' ')} failed`, [stderr.trim()]);
+    const { code, stdout, stderr } = await this.holdfast(...args);
+    if (code !== 0)
+      this.report(`${path}: holdfast ${args.join(' ')} failed`, [`${stdout}${stderr}`.trim()]);
     return code === 0;
   }
 

@@ -1,4 +1,5 @@
 import type { ConnectionOptions } from 'mysql2/promise';
+import type { HistoryEntry } from '../../../common/history/entry.ts';
 import { waitFor } from '../../../harness/wait.ts';
 import type { Session } from '../generate.ts';
 import { applyToBoth } from './apply.ts';
@@ -18,6 +19,7 @@ export const PATHS = [
   'restore-database',
   'import',
   'migration',
+  'verify',
 ] as const;
 
 export interface Run {
@@ -89,11 +91,14 @@ const serverIds = ({ stack }: Bed): Promise<readonly string[]> =>
     MEMBERS.map(async (member) => (await stack.query('SELECT @@server_uuid', member)).join()),
   );
 
-async function errorsOfMembers(bed: Bed): Promise<readonly string[]> {
-  const logs = await Promise.all(
-    MEMBERS.map((member) => bed.holdfast('logs', member, '--since', '1h')),
-  );
-  return logs.flatMap(({ stdout }) => stdout.match(/\[ERROR\].*/g) ?? []);
+/** The cluster repairs a replica and retries a backup by itself, after which only these events show the fault. */
+const FAULTS = ['DATA_DIFFERS', 'APPLIER_FAILED', 'BACKUP_FAILED'];
+
+async function reportFaults(bed: Bed): Promise<void> {
+  const { stdout } = await bed.holdfast('events', '--json');
+  const { events } = JSON.parse(stdout) as { events: readonly HistoryEntry[] };
+  for (const { code, at, text } of events)
+    if (FAULTS.includes(code)) bed.report(`event: ${code} at ${at}`, [text]);
 }
 
 /** Has a replica re-seeded, by writing to it. @returns its name */
@@ -150,7 +155,6 @@ export async function runSchemas({
 }: Run): Promise<readonly string[]> {
   await using bed = await Bed.start(main, log);
   const databases = await createDatabases(bed, schemas);
-  const members = await serverIds(bed);
   const expected = await fill(bed, databases, paths);
   const at = new Date().toISOString();
   log(
@@ -160,13 +164,8 @@ export async function runSchemas({
     for (const [name, content] of expected) await work(name, content);
   };
   const steps: Readonly<Record<(typeof PATHS)[number], () => Promise<void>>> = {
-    replication: async () => {
-      await each(async (name, content) =>
-        bed.compare('replication', content, await bed.onMembers(name)),
-      );
-      if ((await serverIds(bed)).join() !== members.join())
-        bed.report('replication: a member had to be re-seeded', await errorsOfMembers(bed));
-    },
+    replication: () =>
+      each(async (name, content) => bed.compare('replication', content, await bed.onMembers(name))),
     're-seed': async () => {
       const member = await reseed(bed);
       await each(async (name, content) =>
@@ -191,11 +190,13 @@ export async function runSchemas({
       for (const [index, group] of groupsOf([...schemas.values()], SCHEMAS_PER_MIGRATION).entries())
         await migrate(bed, `moved_${index}`, group.flatMap(earlier), group.flatMap(later));
     },
+    verify: async () => void (await bed.succeeds('verify', 'verify')),
   };
   for (const path of PATHS.filter((one) => paths.includes(one))) {
     const started = performance.now();
     await steps[path]();
     log(`${path}: ${((performance.now() - started) / 1000).toFixed(0)} s`);
   }
+  await reportFaults(bed);
   return bed.findings;
 }
