@@ -154,7 +154,9 @@ export async function runSchemas({
   log,
 }: Run): Promise<readonly string[]> {
   await using bed = await Bed.start(main, log);
-  const databases = await createDatabases(bed, schemas);
+  // A migration writes its own databases on the stock server.
+  const onlyMigrates = paths.every((path) => path === 'migration' || path === 'verify');
+  const databases = onlyMigrates ? [] : await createDatabases(bed, schemas);
   const expected = await fill(bed, databases, paths);
   const at = new Date().toISOString();
   log(
