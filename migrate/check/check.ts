@@ -24,6 +24,7 @@ import {
   replication,
   role,
 } from './settings.ts';
+import { spatialSearches } from './spatial.ts';
 import type { Inspection, Subject, Variables } from './subject.ts';
 
 export interface Report {
@@ -60,6 +61,7 @@ const INSPECTIONS: Readonly<Record<string, Inspection>> = {
   tables,
   'generated columns': generatedValues,
   'FULLTEXT indexes': fullText,
+  'SPATIAL indexes': spatialSearches,
   defaults: lossyDefaults,
   'ENUM and SET values': lossyLabels,
   'foreign keys': foreignKeys,

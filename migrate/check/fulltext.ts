@@ -1,7 +1,7 @@
 import { literal, literals, qualified, quoted } from '../../common/sql/quote.ts';
-import { Refused, Rejected } from '../errors.ts';
+import { Refused } from '../errors.ts';
 import { blocker, type Finding } from './finding.ts';
-import type { Subject } from './subject.ts';
+import { ignoreMissing, type Subject } from './subject.ts';
 
 /*
  * Checks that full-text searches will work the same after a migration. The source and the cluster
@@ -29,20 +29,11 @@ const TOKEN_SIZES: Readonly<Record<string, readonly string[]>> = {
   '': ['innodb_ft_min_token_size', 'innodb_ft_max_token_size'],
   ngram: ['ngram_token_size'],
 };
-/**
- * MySQL errors for an unknown database, column, table or index. The check ignores these errors,
- * because the object may not be copied yet, or may just have been dropped.
- */
-const MISSING = new Set([1049, 1054, 1146, 1191]);
 
 const dropping = (indexes: readonly Index[]): readonly string[] => [
   'Drop these indexes on the source until the migration has ended:',
   ...indexes.map(({ table, name }) => `ALTER TABLE ${table} DROP INDEX ${name};`),
 ];
-
-function ignoreMissing(error: unknown): undefined {
-  if (!(error instanceof Rejected && MISSING.has(error.errno))) throw error;
-}
 
 async function indexesOf({ source, databases }: Sides): Promise<readonly Index[]> {
   const tables = await source.query<Record<'db' | 'owner', string>>(

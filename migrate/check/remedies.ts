@@ -17,6 +17,11 @@ export const changeOrDrop = (type: string, path: string): readonly string[] => [
   `DROP ${type} ${path};`,
 ];
 
+export const addingKey = (table: string): readonly string[] => [
+  'Add a primary key on the source. This one changes LAST_INSERT_ID(), and suits a source without replicas:',
+  `ALTER TABLE ${table} ADD my_row_id BIGINT UNSIGNED AUTO_INCREMENT INVISIBLE PRIMARY KEY;`,
+];
+
 /** A column's definition after its name, and the clause that gives its position. */
 export async function columnOf(
   source: MigrationSession,

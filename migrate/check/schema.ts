@@ -3,7 +3,7 @@ import { isProtected } from '../../common/mysql/stored-names.ts';
 import { literals, qualified, quoted } from '../../common/sql/quote.ts';
 import { MigrationSession } from '../session.ts';
 import { blocker, found, warning } from './finding.ts';
-import { ON_SOURCE } from './remedies.ts';
+import { addingKey, ON_SOURCE } from './remedies.ts';
 import type { Inspection } from './subject.ts';
 
 const MANY_ROWS = 10_000;
@@ -82,8 +82,7 @@ export const tables: Inspection = async ({ source, databases }) => {
         !keyed.has(table) &&
         warning(
           `The table ${table} is large and has no primary key, so each followed update or delete may scan it.`,
-          'Add one on the source. This one changes LAST_INSERT_ID(), and suits a source without replicas:',
-          `ALTER TABLE ${table} ADD my_row_id BIGINT UNSIGNED AUTO_INCREMENT INVISIBLE PRIMARY KEY;`,
+          addingKey(table),
         ),
     );
   });

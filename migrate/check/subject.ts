@@ -1,4 +1,5 @@
 import type { Platform } from '../../config/kinds.ts';
+import { Rejected } from '../errors.ts';
 import type { Server } from '../server.ts';
 import type { MigrationSession } from '../session.ts';
 import type { Selection } from '../state.ts';
@@ -28,3 +29,13 @@ export interface Subject extends Selection {
 export type Schema = Pick<Subject, 'source' | 'databases'>;
 
 export type Inspection = (subject: Subject) => readonly Finding[] | Promise<readonly Finding[]>;
+
+/**
+ * MySQL errors for an unknown database, column, table or index. The check ignores these errors,
+ * because the object may not be copied yet, or may just have been dropped.
+ */
+const MISSING = new Set([1049, 1054, 1146, 1191]);
+
+export function ignoreMissing(error: unknown): undefined {
+  if (!(error instanceof Rejected && MISSING.has(error.errno))) throw error;
+}

@@ -48,14 +48,16 @@ const REFUSED: readonly (readonly [string, RegExp])[] = [
   ],
 ];
 
-async function findings(source: PlainServer, wayBack = false): Promise<string> {
+async function findings(source: PlainServer, wayBack = false, severity = 'error'): Promise<string> {
   const servers = { source: source.as('source'), cluster: cluster.as('cluster') };
   const report = await check(
     servers,
     { databases: ['shop'], wayBack },
     AbortSignal.timeout(60_000),
   );
-  return report.findings.flatMap((one) => (one.severity === 'error' ? one.problem : [])).join('\n');
+  return report.findings
+    .flatMap((one) => (one.severity === severity ? one.problem : []))
+    .join('\n');
 }
 
 async function definitions(t: TestContext, source: PlainServer): Promise<void> {
@@ -194,6 +196,26 @@ test('refuses to migrate an index on JSON_VALUE with RETURNING DATETIME', async 
   // Demonstrate why the index is refused: the result of the JSON_VALUE expression depends on the
   // time zone of the session that wrote the row.
   assert.deepEqual(await source.sql('SELECT HOUR(dt) AS h FROM shop.zoned'), [{ h: 1 }]);
+});
+
+test('warns about exactly the keyless tables that MySQL would search by a SPATIAL index', async () => {
+  await using source = await startPlainServer();
+  const table = (name: string, keys: string): string =>
+    `CREATE TABLE ${name} (n INT, g POINT SRID 0 NOT NULL, plain POINT NOT NULL, ${keys})`;
+  await using _ = await migration(
+    source,
+    cluster,
+    `${table('a', 'SPATIAL KEY (g), KEY (n)')};
+    ${table('b', 'UNIQUE ((n + 1)), KEY (n) INVISIBLE, SPATIAL KEY (g)')};
+    ${table('c', 'KEY (n), SPATIAL KEY (g)')};
+    ${table('d', 'SPATIAL KEY (g), PRIMARY KEY (n)')};
+    ${table('e', 'SPATIAL KEY (plain), SPATIAL KEY (g) INVISIBLE')}`,
+  );
+  const warnings = await findings(source, false, 'warning');
+  assert.deepEqual(warnings.match(/`\w`(?= has no primary key.* SPATIAL index `g`)/g)?.sort(), [
+    '`a`',
+    '`b`',
+  ]);
 });
 
 test('verification fails if the source has an enabled scheduled event but its event scheduler is off, because the cluster would run the event', async () => {
