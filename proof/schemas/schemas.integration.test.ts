@@ -4,11 +4,14 @@ import { slowTest } from '../../testing/tiers.ts';
 import { generateSchema, type Session } from './generate.ts';
 import { richest, runSchemas } from './testing/run.ts';
 
-const generated = (
-  first: number,
-  count: number,
-): readonly (readonly [number, readonly Session[]])[] =>
-  Array.from({ length: count }, (_, at) => [first + at, generateSchema(first + at)]);
+const generated = (seeds: readonly number[]): readonly (readonly [number, readonly Session[]])[] =>
+  seeds.map((seed) => [seed, generateSchema(seed)]);
+
+/**
+ * They have no expression that depends on the time zone, because a replica computes one in the zone of
+ * an arbitrary earlier transaction if a transaction's first row needs none. BOOKINGS covers the rest.
+ */
+const QUICK_SEEDS = [15, 52, 54, 55];
 
 /** Rows from two time zones. The first has no time, so it does not send its zone to the replicas. */
 const BOOKINGS: readonly Session[] = [
@@ -23,7 +26,7 @@ const BOOKINGS: readonly Session[] = [
 ];
 
 test('a few schemas are unchanged on every path', { timeout: 600_000 }, async (t) => {
-  const schemas = new Map([[0, BOOKINGS], ...generated(1, 3)]);
+  const schemas = new Map([[0, BOOKINGS], ...generated(QUICK_SEEDS)]);
   assert.deepEqual(
     await runSchemas({ schemas, tables: () => ['s0_t0'], log: (line) => t.diagnostic(line) }),
     [],
@@ -31,7 +34,7 @@ test('a few schemas are unchanged on every path', { timeout: 600_000 }, async (t
 });
 
 slowTest('200 generated schemas are unchanged on every path', { timeout: 3_600_000 }, async (t) => {
-  const schemas = new Map(generated(1, 200));
+  const schemas = new Map(generated(Array.from({ length: 200 }, (_, at) => at + 1)));
   assert.deepEqual(
     await runSchemas({
       schemas,

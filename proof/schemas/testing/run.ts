@@ -159,6 +159,8 @@ export async function runSchemas({
   const databases = onlyMigrates ? [] : await createDatabases(bed, schemas);
   const expected = await fill(bed, databases, paths);
   const at = new Date().toISOString();
+  if (needsBackups(paths))
+    await bed.stack.until('the archive', ({ backup }) => (backup?.restorableUntil ?? '') > at);
   log(
     `${schemas.size} schemas have ${[...expected.values()].reduce((sum, { size }) => sum + size, 0)} tables and views`,
   );
