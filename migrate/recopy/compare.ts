@@ -34,8 +34,8 @@ export async function withOtherRows(
       if (changed) throw new Unavailable(`DDL changed ${changed.path} before it was compared`);
       for (const table of group) {
         const [one, other] = await Promise.all([
-          rowsFingerprint(snapshot.reader, table),
-          rowsFingerprint(destination, table),
+          rowsFingerprint(snapshot.reader, table, { hasJsonTypes: true }),
+          rowsFingerprint(destination, table, { hasJsonTypes: true }),
         ]);
         if (one !== other) found.push(table);
       }

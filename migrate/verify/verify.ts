@@ -92,8 +92,8 @@ function compareRows(
       for (const table of tables) {
         if (changedThere.includes(table) || changedHere.includes(table)) continue;
         const [one, other] = await Promise.all([
-          rowsFingerprint(origin.reader, table),
-          rowsFingerprint(destination.reader, table),
+          rowsFingerprint(origin.reader, table, { hasJsonTypes: true }),
+          rowsFingerprint(destination.reader, table, { hasJsonTypes: true }),
         ]);
         results.set(table, one === other);
       }

@@ -10,11 +10,11 @@ await root.query(`SET ROLE ALL; SET GLOBAL read_only = OFF; CREATE DATABASE shop
   SET sql_mode = ''`);
 const reader = { query: async (sql) => (await root.query(sql))[0] };
 
-async function fingerprintOf(columns, rows) {
+async function fingerprintOf(columns, rows, scope) {
   await root.query(
     `DROP TABLE IF EXISTS t; CREATE TABLE t (${columns}); INSERT INTO t VALUES ${rows}`,
   );
-  return rowsFingerprint(reader, { database: 'shop', name: 't' });
+  return rowsFingerprint(reader, { database: 'shop', name: 't' }, scope);
 }
 
 const nested = (value) => `'${'['.repeat(99)}${value}${']'.repeat(99)}'`;
@@ -44,7 +44,7 @@ test('tells apart the values of every column type, and NULL', async () => {
   for (const [type, values] of Object.entries(NEIGHBORS)) {
     const found = new Set();
     for (const value of ['NULL', ...values])
-      found.add(await fingerprintOf(`v ${type}`, `(${value})`));
+      found.add(await fingerprintOf(`v ${type}`, `(${value})`, { hasJsonTypes: true }));
     assert.equal(found.size, values.length + 1, type);
   }
 });

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { qualified, quoted } from '../../common/sql/quote.ts';
+import { qualified } from '../../common/sql/quote.ts';
 import { type Column, columnsOf, exactValue, type Reader, type TableName } from './columns.ts';
 
 /*
@@ -25,17 +25,23 @@ const NULL_CRC = 2 ** 32;
 /** Reading the types in a document wraps it in two arrays, and MySQL allows 100 levels. */
 const DEEPEST_TYPED_JSON = 98;
 
-/** Hashes each value by itself, so that no row can exceed `max_allowed_packet`. */
-function crcsOf(column: Column): readonly string[] {
+interface Scope {
+  /** A condition on the primary key. Default: all rows. */
+  readonly range?: string | undefined;
+  /**
+   * Also covers the types inside JSON documents, which their text does not show. Only a copy through
+   * SQL can lose them, and reading them takes over a hundred times a document's size in memory.
+   */
+  readonly hasJsonTypes?: boolean;
+}
+
+/** The expressions that are hashed, each by itself, so that no row can exceed `max_allowed_packet`. */
+function valuesOf(column: Column, hasJsonTypes: boolean): readonly string[] {
   const [value = '', ...details] = exactValue(column);
-  const readable = (detail: string): string =>
-    column.type === 'json'
-      ? `IF(JSON_DEPTH(t.${quoted(column.name)}) > ${DEEPEST_TYPED_JSON}, NULL, ${detail})`
-      : detail;
-  return [
-    column.type === 'vector' ? `CAST(${value} AS BINARY)` : value,
-    ...details.map(readable),
-  ].map((sql) => `IFNULL(CRC32(${sql}), ${NULL_CRC})`);
+  if (column.type === 'vector') return [`CAST(${value} AS BINARY)`];
+  if (column.type !== 'json') return [value, ...details];
+  const types = `IF(JSON_DEPTH(${value}) > ${DEEPEST_TYPED_JSON}, NULL, ${details.join()})`;
+  return hasJsonTypes ? [value, types] : [value];
 }
 
 /** Arbitrary numbers of 27 bits, so that the weighted sum of as many CRCs fits into a BIGINT. */
@@ -60,22 +66,27 @@ function combined(crcs: readonly string[]): string {
  *
  * Virtual columns store nothing, and are left out. Unlike with XOR, equal rows do not cancel out in
  * a sum.
- * @param range a condition on the primary key. Default: all rows
  */
 export function fingerprintQuery(
   { database, name }: TableName,
   columns: readonly Column[],
-  range?: string,
+  { range, hasJsonTypes = false }: Scope,
 ): string {
-  const crcs = columns.filter(({ generation }) => generation !== 'VIRTUAL').flatMap(crcsOf);
+  const crcs = columns
+    .filter(({ generation }) => generation !== 'VIRTUAL')
+    .flatMap((column) => valuesOf(column, hasJsonTypes))
+    .map((sql) => `IFNULL(CRC32(${sql}), ${NULL_CRC})`);
   // A covering secondary index could differ from the rows.
   const rows = range === undefined ? 'USE INDEX ()' : `FORCE INDEX (PRIMARY) WHERE ${range}`;
   return `SELECT /*+ ${SETTINGS} */ CONCAT_WS(' ', COUNT(*), SUM(${combined(crcs)})) AS fingerprint
     FROM ${qualified(database, name)} AS t ${rows}`;
 }
 
-/** Fingerprints all rows of a table. */
-export async function rowsFingerprint(reader: Reader, table: TableName): Promise<string> {
-  const [row] = await reader.query(fingerprintQuery(table, await columnsOf(reader, table)));
+export async function rowsFingerprint(
+  reader: Reader,
+  table: TableName,
+  scope: Scope = {},
+): Promise<string> {
+  const [row] = await reader.query(fingerprintQuery(table, await columnsOf(reader, table), scope));
   return String(row?.['fingerprint']);
 }
