@@ -72,13 +72,16 @@ const FAILING = checked(primary(0), 3000, true);
 const GOOD = [checked(member(1), 3000), checked(member(2), 3000)] as const;
 
 test('a primary that cannot create files is drained and replaced', () => {
-  assert.partialDeepStrictEqual(decide(cluster([FAILING, ...GOOD])), {
-    kind: 'failover',
-    situation: 'failing',
-    reason: 'mysql-0 cannot create files (Input/output error)',
-    drain: true,
-    prefer: 'mysql-1',
-  });
+  assert.partialDeepStrictEqual(
+    decide(cluster([FAILING, ...GOOD], { unverified: ['mysql-1', 'mysql-2'] })),
+    {
+      kind: 'failover',
+      situation: 'failing',
+      reason: 'mysql-0 cannot create files (Input/output error)',
+      drain: true,
+      prefer: 'mysql-1',
+    },
+  );
 });
 
 for (const [what, members] of [

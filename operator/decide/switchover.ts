@@ -158,7 +158,8 @@ const awaitsComparison = (
   member: ReachableMember,
   primary: ReachableMember,
 ): boolean =>
-  switchover?.force !== true &&
+  switchover !== undefined &&
+  switchover.force !== true &&
   !leaving.includes(primary.name) &&
   unverified.includes(member.name) &&
   whyIncomparable(member, primary) === undefined;
