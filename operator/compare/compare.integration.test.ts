@@ -96,16 +96,18 @@ test('finds no difference during writes, XA transactions and DDL', LIMIT, async 
   assert.deepEqual(eventsOf('DATA_DIFFERS'), []);
 });
 
-test('ends a scan for which DDL waits', LIMIT, async () => {
-  await root.query(`CREATE TABLE slow (doc JSON);
-    INSERT INTO slow ${numbers(300)} SELECT CONCAT('[', REPEAT('1,', 20000), '1]') FROM n`);
-  await everywhere('SELECT 1');
-  const verified = verify();
-  const scans = "SELECT 1 FROM performance_schema.processlist WHERE INFO LIKE 'SELECT /*+%slow%'";
-  await waitFor('the scan', async () => (await root.query(scans))[0].length > 0, 60_000);
-  await root.query('TRUNCATE slow');
-  assert.equal(rowsOf(await verified), rowsOf(await verify()), 'the scan has counted its rows');
-});
+for (const waiter of ['TRUNCATE slow', 'FLUSH TABLES slow; TRUNCATE slow'])
+  test(`ends a scan for which this waits: ${waiter}`, LIMIT, async () => {
+    // MySQL takes seconds to print these numbers.
+    await root.query(`CREATE TABLE IF NOT EXISTS slow (doc JSON); INSERT INTO slow ${numbers(300)}
+      SELECT CAST(CONCAT('[', REPEAT('1.2345678901234567e-300,', 10000), '1]') AS JSON) FROM n`);
+    await everywhere('SELECT 1');
+    const verified = verify();
+    const scans = "SELECT 1 FROM performance_schema.processlist WHERE INFO LIKE 'SELECT /*+%slow%'";
+    await waitFor('the scan', async () => (await root.query(scans))[0].length > 0, 60_000);
+    await root.query(waiter);
+    assert.equal(rowsOf(await verified), rowsOf(await verify()), 'the scan has counted its rows');
+  });
 
 test('finishes a table whose key is renamed between two ranges', LIMIT, async () => {
   const { comparisons } = operator.context;

@@ -31,6 +31,12 @@ test('only a table whose files were all replaced is pending', () => {
   assert.deepEqual(rebuiltIn(after(before, listing(tables, { alters: 3 }))), ['rebuilt']);
 });
 
+test('both tables of an exchanged partition are pending', () => {
+  const before = listing({ parted: ['1 2'], staging: ['3'] });
+  const exchanged = listing({ parted: ['1 4'], staging: ['2'] });
+  assert.deepEqual(rebuiltIn(after(before, exchanged)), ['parted', 'staging']);
+});
+
 test('a new table is pending only if a table has been altered meanwhile', () => {
   assert.deepEqual(rebuiltIn(after(listing({}), listing({ t: ['1'] }))), []);
   assert.deepEqual(rebuiltIn(after(listing({}), listing({ t: ['1'] }, { alters: 1 }))), ['t']);

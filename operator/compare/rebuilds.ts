@@ -8,6 +8,10 @@ export interface Origin {
   readonly path: string;
 }
 
+/** Maps each storage ID to its table's path. */
+const ownersIn = ({ tables }: Listing): ReadonlyMap<string, string> =>
+  new Map(tables.flatMap(({ storage, path }) => storage.map((id) => [id, path])));
+
 /**
  * Compares two listings. A new table counts as rebuilt only if any table has been altered or has
  * lost its files, since it may then be the result of a rebuild.
@@ -20,15 +24,21 @@ export function tracer(
 ): (table: ListedTable) => Origin {
   const byPath = new Map(last?.tables.map((table) => [table.path, table]));
   if (last?.epoch === listing.epoch) {
-    const owners = new Map(last.tables.flatMap((one) => one.storage.map((id) => [id, one.path])));
-    const current = new Set(listing.tables.flatMap(({ storage }) => storage));
+    const [owners, current] = [ownersIn(last), ownersIn(listing)];
+    // EXCHANGE PARTITION divides a table's files between two tables, and can bring in rebuilt ones.
+    const exchanged = new Set(
+      last.tables.flatMap(({ storage }) => {
+        const heirs = new Set(storage.flatMap((id) => current.get(id) ?? []));
+        return heirs.size > 1 ? [...heirs] : [];
+      }),
+    );
     // MySQL counts a statement at its start, which may have been before the last listing.
     const hasAltered =
       listing.alters.after > last.alters.before ||
       last.tables.some(({ storage }) => !storage.some((id) => current.has(id)));
     return ({ path, storage }) => {
       const former = storage.map((id) => owners.get(id)).find((owner) => owner !== undefined);
-      const isRebuilt = former === undefined && (byPath.has(path) || hasAltered);
+      const isRebuilt = former === undefined ? byPath.has(path) || hasAltered : exchanged.has(path);
       return { isRebuilt, path: former ?? path };
     };
   }

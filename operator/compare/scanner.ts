@@ -118,7 +118,7 @@ async function compare(
   const { primary, replicas } = round.participants;
   const columns = await columnsOf(round.reader(primary.name), table);
   if (columns.length === 0) throw new Error('DDL has changed the table');
-  const sql = fingerprintQuery(table, columns, rows);
+  const sql = fingerprintQuery(table, columns, { range: rows });
   const read = async (name: string): Promise<string> =>
     String((await round.reader(name).query(sql))[0]?.['fingerprint']);
   const missing = (error: unknown): string => {
