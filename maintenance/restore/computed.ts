@@ -11,8 +11,10 @@ import { inParentheses, isColumn, type Item, readDefinition, spanOf } from './de
 export interface Computed {
   /** The statements that create the functions which the conditions call. */
   readonly setup: readonly string[];
-  /** One for each computed value. Those for indexes need READ UNCOMMITTED. */
+  /** One for each stored value and CHECK constraint. */
   readonly conditions: readonly string[];
+  /** A condition for each index. It scans the index, and needs READ UNCOMMITTED. */
+  readonly indexes: readonly string[];
   /** The definitions involved, which tell what settings can matter. */
   readonly text: string;
   /** An expression of 28 bytes that identifies a row, or equal rows. */
@@ -129,6 +131,7 @@ function foundByIndex(definition: Definition, index: Item, path: string): string
 export function computedIn(sql: string, path: string): Computed | undefined {
   const definition = new Definition(sql);
   const [setup, conditions, texts]: [string[], string[], string[]] = [[], [], []];
+  const indexes: string[] = [];
   const isSensitive = (tokens: readonly Token[]): boolean => {
     const text = definition.resolved(tokens);
     return SENSITIVE.test(text) && texts.push(text) > 0;
@@ -147,14 +150,15 @@ export function computedIn(sql: string, path: string): Computed | undefined {
         (part) => part[0]?.word === '(' || definition.columnsIn(part).some(isVirtual),
       );
       if (computed.filter(isSensitive).length > 0)
-        conditions.push(foundByIndex(definition, item, path));
+        indexes.push(foundByIndex(definition, item, path));
     }
   }
-  if (conditions.length === 0) return undefined;
+  if (conditions.length + indexes.length === 0) return undefined;
   const dates = definition.columns.filter((one) => !isGenerated(one)).flatMap(roundTrip);
   return {
     setup,
     conditions,
+    indexes,
     text: texts.join(' '),
     row: rowHash(definition),
     copiesDates: ['TRUE', ...dates].join(' AND '),

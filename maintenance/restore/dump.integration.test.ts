@@ -118,6 +118,19 @@ test('indexes on virtual columns keep their entries, and rows pass their CHECK c
   assert.deepEqual(await read('SELECT * FROM t'), ['1 2026-01-02 02:30:00']);
 });
 
+test('a stored value counts more than an index that was built in another zone', async () => {
+  const rows = Array.from({ length: 2000 }, (_, id) => `${id}, '2026-01-01 21:30'`);
+  await roundTrip(`CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP, day DATE AS (DATE(at)) STORED);
+    ${writtenIn('-05:00', ...rows)} SET time_zone = '+00:00'; ALTER TABLE t ADD KEY ((HOUR(at)))`);
+  assert.deepEqual(await read('SELECT day, COUNT(*) FROM t GROUP BY day'), ['2026-01-01 2000']);
+});
+
+test('a column with the label ? can have a default that reads another column', async () => {
+  await roundTrip(`CREATE TABLE t (n INT, f ENUM('y', '?') DEFAULT (IF(n, 'y', '?')));
+    INSERT INTO t (n) VALUES (0)`);
+  assert.deepEqual(await read('SELECT * FROM t'), ['0 ?']);
+});
+
 test('labels with an emoji and long FLOAT defaults stay exact', async () => {
   await roundTrip(`CREATE TABLE t (e ENUM('', '😀', '?') DEFAULT '😀', s SET('a', '😀'), f FLOAT DEFAULT 16777215);
     INSERT INTO t (s) VALUES ('a,😀')`);

@@ -20,8 +20,9 @@ async function exactLabels(
   if (!labels.some(({ text }) => text.includes('?'))) return [];
   const numberOf = (at: number): bigint =>
     column[1]?.word === 'SET' ? 1n << BigInt(at) : BigInt(at + 1);
+  // The UNION drops the column's default, which may read other columns.
   await reader.query(
-    `CREATE TEMPORARY TABLE ${PROBE} SELECT ${textOf(column[0]?.text ?? '')} AS v FROM ${table.path} LIMIT 0`,
+    `CREATE TEMPORARY TABLE ${PROBE} (SELECT ${textOf(column[0]?.text ?? '')} AS v FROM ${table.path} LIMIT 0) UNION ALL SELECT NULL LIMIT 0`,
   );
   await reader.query(
     `INSERT INTO ${PROBE} (v) VALUES ${labels.map((_, at) => `(${numberOf(at)})`).join()}`,

@@ -29,6 +29,8 @@ export interface RowGroup {
 
 const ALL_ROWS: RowGroup = { settings: USUAL_SETTINGS, condition: 'TRUE', isExact: true };
 const GROUP = 'holdfast_group';
+/** With more rows, only the likely settings are tried for an index, because each trial scans it. */
+const FEW_ROWS = 1000;
 
 /** MySQL rejects an expression under some settings, as when an unsigned difference is negative. */
 function ifRejected(error: unknown): undefined {
@@ -63,15 +65,29 @@ async function prepare(
   return true;
 }
 
+/**
+ * An expression such as `=101`, if the second of three conditions fails. Indexes count only after all
+ * values, because DDL may have built an index under other settings than the writer's.
+ */
+function patternOf({ conditions, indexes, copiesDates }: Computed): string {
+  const truths = (list: readonly string[]): readonly string[] =>
+    list.map((one) => `(${one}) IS TRUE`);
+  const ofIndexes = `IF(${['TRUE', ...truths(conditions)].join(' AND ')}, CONCAT(${["''", ...truths(indexes)].join()}), '')`;
+  return `IF(${copiesDates}, CONCAT(${["'='", ...truths(conditions), ofIndexes].join()}), '')`;
+}
+
 /** Finds the settings for the first row, and the rows that they suit as well. */
 async function nextGroup(
   reader: MigrationSession,
   table: SchemaObject,
-  { conditions, text, row, copiesDates }: Computed,
+  computed: Computed,
+  rows: number,
 ): Promise<RowGroup> {
+  const { conditions, indexes, text, row } = computed;
   const from = `FROM ${table.path} USE INDEX ()`;
-  /** For example `=101` if the second of three conditions fails. */
-  const pattern = `IF(${copiesDates}, CONCAT('=', ${conditions.map((one) => `(${one}) IS TRUE`).join()}), '')`;
+  const pattern = patternOf(computed);
+  const most = 1 + conditions.length + indexes.length;
+  const enough = rows > FEW_ROWS ? most - indexes.length : most;
   const failingModes = new Set<string>();
   const patternIn = async (settings: WriterSettings): Promise<string> => {
     if (failingModes.has(settings.sql_mode)) return '';
@@ -81,7 +97,7 @@ async function nextGroup(
   const scoreOf = async (settings: WriterSettings): Promise<number> =>
     (await patternIn(settings)).replaceAll('0', '').length;
   for (;;) {
-    const settings = await bestSettings(text, conditions.length + 1, scoreOf);
+    const settings = await bestSettings(text, { most, enough }, scoreOf);
     const first = await patternIn(settings);
     if (first === '') return { ...ALL_ROWS, isExact: false };
     const group = { settings, isExact: !first.includes('0') };
@@ -128,7 +144,7 @@ async function* groupsOf(
     );
   const total = await count('TRUE');
   for (let done = 0; done < total;) {
-    const group = await nextGroup(reader, table, computed);
+    const group = await nextGroup(reader, table, computed, total - done);
     await use(reader, table, group.settings);
     const isLast = group.condition === ALL_ROWS.condition;
     done = isLast ? total : done + (await count(group.condition));

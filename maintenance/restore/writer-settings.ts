@@ -85,10 +85,11 @@ async function climb(
  * the right settings, so the search is repeated in another order.
  * @param text the definitions that the settings must satisfy
  * @param most the score at which to stop
+ * @param enough the score at which the search is not repeated
  */
 export async function bestSettings(
   text: string,
-  most: number,
+  { most, enough }: { readonly most: number; readonly enough: number },
   scoreOf: Score,
 ): Promise<WriterSettings> {
   const modes = modesFor(text);
@@ -116,7 +117,7 @@ export async function bestSettings(
   for (const changes of searches) {
     const [settings, score] = await climb(changes(), most, scoreOf);
     if (score > highest) [best, highest] = [settings, score];
-    if (highest === most) break;
+    if (highest >= enough) break;
   }
   return best;
 }
