@@ -227,6 +227,10 @@ test('the gateway checks the row order before dynamic SQL or a stored program ad
     const connection = await open(...script.slice(0, -1));
     await assert.rejects(connection.query(script.at(-1) ?? ''), DIFFERENT_ORDER, script.join('; '));
   }
+  await open(
+    'CREATE TABLE with_key (id INT PRIMARY KEY)',
+    'USE shop; ALTER TABLE with_key MODIFY id BIGINT AUTO_INCREMENT',
+  );
   const connection = await session();
   await assert.rejects(connection.execute('CALL runs(?)', [alter]), DIFFERENT_ORDER);
   await assert.rejects(
@@ -396,11 +400,15 @@ test('a temporary MEMORY table is refused where a handler or dynamic SQL could u
     `CREATE PROCEDURE adds() BEGIN DECLARE CONTINUE HANDLER FOR 1062 BEGIN END; ${fill}; END`,
     `CREATE PROCEDURE keeps(wipe BOOL) BEGIN DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
       CREATE ${table.replace('m', 'IF NOT EXISTS m')}; IF wipe THEN TRUNCATE m; END IF; END`,
+    `CREATE PROCEDURE loops() BEGIN DECLARE CONTINUE HANDLER FOR SQLSTATE '02000' BEGIN END;
+      DECLARE CONTINUE HANDLER FOR 1329 BEGIN END; DO (SELECT COUNT(*) FROM m); END`,
+    `CREATE FUNCTION safely(n INT) RETURNS INT NO SQL BEGIN
+      DECLARE EXIT HANDLER FOR SQLEXCEPTION RETURN 0; RETURN n; END`,
   );
   const caught = { errno: 1235, message: /a handler catches/ };
   await assert.rejects(connection.query('CALL fills()'), caught);
   await assert.rejects(connection.query('CALL cancels()'), caught);
-  await connection.query('CALL keeps(FALSE)');
+  await run(connection, 'CALL keeps(FALSE)', 'CALL loops()', 'SELECT safely(id) FROM m');
   await assert.rejects(connection.query('CALL adds()'), caught);
   const undone = { errno: 1235, message: /Drop or truncate it/ };
   await run(connection, "PREPARE s FROM 'ROLLBACK'", 'BEGIN', 'INSERT m VALUES (1)');

@@ -39,6 +39,9 @@ export interface Body {
   readonly names: Set<string>;
 }
 
+/** The other ways to write the condition NOT FOUND. */
+const NOT_FOUND = /\bsqlstate\s+(?:value\s+)?'02000'|(?<=\bhandler\s+for\s+)1329\b/gi;
+
 const OPENERS = ["'", '"', '`', '#', '--', '/*', '$$'];
 
 /** Whether the list of variables after the INTO at index `into` contains a user variable. */
@@ -153,7 +156,8 @@ function addTo({ effects, names }: Body, text: string, isView: boolean): void {
  * code for part of a string. The body is therefore scanned a second time, with strings and comments
  * treated as code.
  */
-export function effectsOf(text: string, isView = false): Body {
+export function effectsOf(sql: string, isView = false): Body {
+  const text = sql.replaceAll(NOT_FOUND, 'NOT FOUND');
   const body: Body = { effects: new Set(), names: new Set() };
   const flat = OPENERS.reduce((rest, opener) => rest.replaceAll(opener, ' '), text);
   for (const version of [text, flat]) addTo(body, version, isView);

@@ -8,6 +8,8 @@ export interface Numbering {
   readonly tables: readonly Buffer[];
   /** Whether a name is computed, so that any table may be meant. */
   readonly isAny: boolean;
+  /** Whether the names may belong to any schema, as after a USE in the same query. */
+  readonly isInAnySchema?: boolean;
 }
 
 const NAME = '(?:`[^`\'"]+`|[\\w$\\x80-\\xff]+)';

@@ -113,9 +113,8 @@ export class Review {
     const runs = runsHiddenSql(statement) || statement.hasDefinition === true;
     const found = runs ? numberingIn(hidden, schemas.slice(0, 1)) : undefined;
     const tables = [...own, ...(found?.tables ?? [])];
-    // After a USE in the same query, a name may belong to another schema.
-    const isAny = found?.isAny === true || (tables.length > 0 && schemas.length > 1);
-    return isAny || tables.length > 0 ? { tables, isAny } : undefined;
+    const [isAny, isInAnySchema] = [found?.isAny === true, schemas.length > 1];
+    return isAny || tables.length > 0 ? { tables, isAny, isInAnySchema } : undefined;
   }
 
   /** Updates the cached definitions after a command that may have changed them. */

@@ -81,8 +81,9 @@ export class MemoryTables {
     const tables = this.#tables;
     const { kind } = statement;
     const programs = kind === 'ddl' ? [] : (hidden?.programs ?? this.#programsOf(statement));
+    const inner = [...programs, ...(hidden ? [hidden] : [])];
     const mentions = (name: string): boolean =>
-      [statement, ...programs, ...(hidden ? [hidden] : [])].some(({ names }) => names.has(name));
+      [statement, ...inner].some(({ names }) => names.has(name));
     this.#addTables(statement, programs);
     const used = [...tables.keys()].filter((name) => mentions(name) || mentions('execute'));
     const verb = emptyingVerb(command.packet, statement);
@@ -90,8 +91,11 @@ export class MemoryTables {
       tables.get(name) === 'undone' || mentions('rollback') || mentions('rename');
     // The gateway does not see an error that a handler catches.
     const catches = programs.some(({ effects }) => effects.has('catches'));
-    if (catches && verb === undefined && (used.length > 0 || programs.some(hasMemoryTable)))
-      return this.#refuse(CAUGHT);
+    const isUsedInside = inner.some(
+      ({ names }) => names.has('execute') || used.some((name) => names.has(name)),
+    );
+    const isExposed = (used.length > 0 && isUsedInside) || programs.some(hasMemoryTable);
+    if (catches && verb === undefined && isExposed) return this.#refuse(CAUGHT);
     if (verb === undefined && kind !== 'rollback' && used.some(isUndone))
       return this.#refuse(ROLLED_BACK);
 

@@ -122,15 +122,18 @@ function inspect<T>(
 /** Returns the keyless tables among those that a command may number. */
 async function keylessTables(
   backend: Backend,
-  { tables, isAny, names, command }: Request,
+  { tables, isAny, isInAnySchema, names, command }: Request,
 ): Promise<readonly Table[]> {
   const found = new Map<string, Table>();
-  if (isAny)
+  const written = tables.join().toLowerCase();
+  // A name with other characters may be spelled differently in the command.
+  const isMeant = (name: string): boolean => isAny || /\W/.test(name) || written.includes(name);
+  if (isAny || isInAnySchema === true)
     for (const row of (await backend.query(KEYLESS_TABLES)).packets.payloads().slice(4, -1)) {
       const fields = new Fields(row);
       const [sql, name] = [fields.string(), fields.string().toString('latin1').toLowerCase()];
       const isNamed = names.has(name) || command.statement?.names.has(name) === true;
-      found.set(sql.toString('latin1'), { sql, isNamed });
+      if (isMeant(name)) found.set(sql.toString('latin1'), { sql, isNamed });
     }
   for (const sql of tables) {
     const keys = await scan(backend, 'SHOW COLUMNS FROM ', sql, " WHERE `Key` = 'PRI'").catch(
