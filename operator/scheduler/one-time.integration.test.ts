@@ -123,6 +123,18 @@ test('a one-time event takes effect once if a switchover interrupts it', async (
 test('a one-time event takes effect once if the primary is killed while it runs', () =>
   interruptEvents(4, kill));
 
+test('a one-time event takes effect once if the primary returns to the member that began it', () =>
+  interruptEvents(0, async () => {
+    const first = primary();
+    const second = cluster.members.find((member) => member !== first);
+    using holder = await second.connect('operator');
+    await holder.query("DO GET_LOCK('work', 0)");
+    await runSwitchover(operator.context, operator.loop, { force: false, to: second.name });
+    await becomes(WORKING, [4]);
+    await waitUntilHealthy(operator, PATIENCE_MS);
+    await runSwitchover(operator.context, operator.loop, { force: false, to: first.name });
+  }));
+
 const SLOW = { timeout: 170_000 };
 
 slowTest('a one-time event takes effect once if all members are killed while it runs', SLOW, () =>

@@ -1,3 +1,4 @@
+import { until } from '../../common/async/wait.ts';
 import { EVENT_HOLD_TABLE, OPERATOR_DATABASE } from '../../common/names.ts';
 import { quoted } from '../../common/sql/quote.ts';
 import { errnoOf, type AdminSession } from '../mysql/session.ts';
@@ -65,12 +66,25 @@ export async function endHold(session: AdminSession): Promise<void> {
   await session.query(`DELETE FROM ${EVENT_HOLD_TABLE}`, DEADLINE_MS);
 }
 
-/** Starts the scheduler, unless the member has become read-only or offline in the meantime. */
+/** Returns a row once the scheduler has gone through its queue for the first time, or is off. */
+const HAS_STARTED = `SELECT 1 FROM DUAL WHERE @@global.event_scheduler <> 'ON' OR EXISTS (
+  SELECT 1 FROM performance_schema.threads WHERE NAME = 'thread/sql/event_scheduler'
+    AND PROCESSLIST_STATE IN ('Waiting on empty queue', 'Waiting for next activation'))`;
+
+/**
+ * Starts the scheduler, unless the member has become read-only or offline in the meantime. Waits for
+ * its thread, which would otherwise discard a one-time event that is enabled again right afterward.
+ */
 export async function startScheduler(session: AdminSession): Promise<void> {
   await session.query(
     `SET GLOBAL event_scheduler =
     IF(@@global.read_only OR @@global.offline_mode, 'OFF', 'ON')`,
     DEADLINE_MS,
+  );
+  const wait = { what: 'Starting the event scheduler', timeoutMs: DEADLINE_MS, everyMs: 10 };
+  await until(
+    { ...wait, failOnError: true },
+    async () => (await session.query(HAS_STARTED, DEADLINE_MS))[0],
   );
 }
 
