@@ -1,5 +1,6 @@
 import { Changes } from '../../common/async/changes.ts';
 import type { HistoryEntry } from '../../common/history/entry.ts';
+import { RETRYABLE } from '../../common/mysql/retryable-errors.ts';
 import { forTask, type Context } from '../act/context.ts';
 import { markDifference } from '../act/mark-difference.ts';
 import type { ReachableMember } from '../decide/observation.ts';
@@ -163,6 +164,8 @@ export class Comparer {
       task.failures += 1;
       // The condition for the remaining rows names columns, which may have been renamed.
       if (errnoOf(error) === ER_BAD_FIELD_ERROR) task.rest = undefined;
+      if (errnoOf(error) === RETRYABLE.lockWaitTimeout)
+        throw new Error(`waiting for another session to unlock ${task.table.path}`);
       throw new Error(`comparing ${task.table.path} failed: ${(error as Error).message}`);
     });
     this.#report();

@@ -11,12 +11,21 @@ export interface ComparisonView {
   readonly pendingTables: number;
   /** The replicas on which a table that DDL has rebuilt is among them. */
   readonly unverified: readonly string[];
-  /** Why the last attempt failed. It is repeated. */
+  /** Why the last attempt failed, or why a replica cannot be compared now. */
   readonly problem: string | null;
 }
 
-export function comparisonView({ context: { comparisons }, comparer }: Comparing): ComparisonView {
-  const { verifiedAt, activeSince, problem = null } = comparer;
+function describeObstacles({ context, eligibility }: Comparing): string | null {
+  const primary = context.comparisons.size > 0 ? eligibility.primary : undefined;
+  const texts = [...(primary ? eligibility.obstacles(primary) : [])].flatMap(([name, why]) =>
+    why === undefined ? [] : `${name} is not compared, because ${why}`,
+  );
+  return texts.join('; ') || null;
+}
+
+export function comparisonView(comparing: Comparing): ComparisonView {
+  const { comparisons } = comparing.context;
+  const { verifiedAt, activeSince, problem = describeObstacles(comparing) } = comparing.comparer;
   return {
     verifiedAt: verifiedAt === undefined ? null : new Date(verifiedAt).toISOString(),
     ageSeconds: Math.round((Date.now() - (verifiedAt ?? activeSince)) / 1000),

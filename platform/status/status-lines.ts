@@ -162,7 +162,7 @@ function comparisonLines(operator: OperatorView | null): readonly string[] {
   if (operator?.comparison === undefined) return [];
   const { verifiedAt, pendingTables: left, unverified, problem } = operator.comparison;
   const facts = [
-    verifiedAt === null ? 'not compared yet' : `the same on all members ${ago(verifiedAt)}`,
+    verifiedAt === null ? 'not compared yet' : `last found equal on all members ${ago(verifiedAt)}`,
     ...(left === 0 ? [] : [`${left} ${left === 1 ? 'table' : 'tables'} left to compare`]),
     ...(unverified.length === 0 ? [] : [`DDL not yet verified on ${unverified.join(' and ')}`]),
     ...(problem === null ? [] : [problem]),
