@@ -1,5 +1,7 @@
+import { spatialSearchIndex, type IndexPart } from '../common/mysql/spatial-search.ts';
+import { literal } from '../common/sql/quote.ts';
 import type { Row } from '../mysql-client/connections/connections.ts';
-import type { Topology } from '../mysql-client/topology/topology.ts';
+import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
 import { coalesced } from './coalesced.ts';
 import type { DependentTable, TablesByName } from './decide/accesses.ts';
 import { featuresOfTable } from './decide/dependencies.ts';
@@ -7,7 +9,7 @@ import { keyOf } from './decide/programs.ts';
 import type { Feature } from './decide/unlogged-variables.ts';
 import { ConnectionLost } from './errors.ts';
 import { runOn } from './primary.ts';
-import { LIST_DEPENDENT_TABLES } from './procedures/lists.ts';
+import { LIST_DEPENDENT_TABLES, LIST_INDEXES } from './procedures/lists.ts';
 
 const LIST_MS = 30_000;
 const CACHE_MS = 1000;
@@ -24,6 +26,10 @@ export interface Dependencies {
   readonly tables: TablesByName;
   /** Those of the tables that depend on the time zone. */
   readonly zoned: TablesByName;
+  /** Those that have a SPATIAL index. */
+  readonly spatial: TablesByName;
+  /** Those in which replicas cannot find a row, because they search by that index. */
+  readonly appendOnly: TablesByName;
 }
 
 interface Listing extends Dependencies {
@@ -32,14 +38,16 @@ interface Listing extends Dependencies {
 }
 
 function featuresIn(json: unknown): readonly Feature[] {
-  const { expressions, timestamps, unsigned } = JSON.parse(String(json)) as {
+  const { expressions, timestamps, texts, unsigned } = JSON.parse(String(json)) as {
     readonly expressions: readonly string[];
     readonly timestamps: readonly (string | null)[];
+    readonly texts: readonly (string | null)[];
     readonly unsigned: number;
   };
   return featuresOfTable({
     expressions,
     timestamps: timestamps.filter((name) => name !== null),
+    texts: texts.filter((name) => name !== null),
     hasUnsigned: unsigned > 0,
   });
 }
@@ -55,7 +63,7 @@ const byName = (tables: readonly DependentTable[]): TablesByName =>
 
 /**
  * Lists, on demand, the tables of a shard whose definitions depend on session variables that
- * replicas may not receive.
+ * replicas may not receive, and those in which replicas may not find a row.
  */
 export class DependentTables {
   /** `performance.now()` at the last DDL that this gateway has run or heard of. */
@@ -127,6 +135,13 @@ export class DependentTables {
     );
   }
 
+  async #searchesSpatially(primary: Primary, { schema, name }: DependentTable): Promise<boolean> {
+    const sql = `CALL ${LIST_INDEXES}(${literal(schema)}, ${literal(name)})`;
+    const [columns = [], parts = []] = (await runOn(this.#topology, primary, sql, LIST_MS)).sets;
+    const withSrid = columns.map((row) => String(row['name']));
+    return spatialSearchIndex(parts as readonly IndexPart[], withSrid) !== undefined;
+  }
+
   readonly #list = coalesced(async (): Promise<Dependencies> => {
     const primary = this.#topology.primary();
     if (primary === undefined) throw new ConnectionLost();
@@ -137,17 +152,29 @@ export class DependentTables {
       `CALL ${LIST_DEPENDENT_TABLES}()`,
       LIST_MS,
     );
-    const [[globals = {}] = [], withExpressions = [], withFulltext = []] = sets;
+    const [[globals = {}] = [], withExpressions = [], withIndexes = []] = sets;
+    const having = (flag: string, feature: Feature): readonly DependentTable[] =>
+      withIndexes.filter((row) => Number(row[flag]) === 1).map((row) => tableOf(row, feature));
+    const spatial = having('hasSpatial', 'spatial');
+    const appendOnly: DependentTable[] = [];
+    for (const row of withIndexes) {
+      if (Number(row['hasSpatial']) === 0 || Number(row['hasKey']) === 1) continue;
+      const table = tableOf(row, 'spatial');
+      if (await this.#searchesSpatially(primary, table)) appendOnly.push(table);
+    }
     const tables = [
       ...withExpressions.flatMap((row) =>
         featuresIn(row['definition']).map((feature) => tableOf(row, feature)),
       ),
-      ...withFulltext.map((row) => tableOf(row, 'fulltext')),
+      ...having('hasFulltext', 'fulltext'),
+      ...appendOnly,
     ];
     this.#cached = {
       globals,
       tables: byName(tables),
       zoned: byName(tables.filter(({ feature }) => feature === 'zone')),
+      spatial: byName(spatial),
+      appendOnly: byName(appendOnly),
       beganAt,
       cacheMs: Math.max(CACHE_MS, (performance.now() - beganAt) * CACHE_FACTOR),
     };

@@ -335,60 +335,6 @@ test("no session can leave its own lc_time_names or NO_UNSIGNED_SUBTRACTION in a
   );
 });
 
-test("replicas compute a generated column with the session's settings in every write of a transaction", async () => {
-  const connection = await session(
-    'CREATE TABLE preceding (id SERIAL)',
-    'CREATE TABLE booking (id SERIAL, at TIMESTAMP, day VARCHAR(10) AS (DATE(at)) STORED)',
-    `CREATE TABLE padded (c CHAR(9) PRIMARY KEY, d DATE, size INT AS (LENGTH(c)) STORED,
-      month VARCHAR(20) AS (DATE_FORMAT(d, '%M')) STORED)`,
-    'CREATE TABLE erasable (id SERIAL, erased TIMESTAMP NULL, live INT AS (erased IS NULL) STORED)',
-    'CREATE PROCEDURE book() BEGIN INSERT preceding VALUES (); INSERT booking (at) VALUES (NOW()); END',
-    'CREATE PROCEDURE erase() BEGIN INSERT preceding VALUES (); INSERT erasable VALUES (); END',
-  );
-  const later = (...statements: string[]) =>
-    run(connection, 'BEGIN', 'INSERT preceding VALUES ()', ...statements, 'COMMIT');
-  await connection.query("SET time_zone = '-05:00'");
-  await later("INSERT booking (at) VALUES ('2020-01-01 21:30')");
-  await assert.rejects(connection.query('CALL book()'), {
-    errno: 1235,
-    message: /another time_zone/,
-  });
-  await run(connection, 'CALL erase()', 'SET time_zone = DEFAULT');
-  await later("INSERT booking (at) VALUES ('2020-01-03 02:30')");
-  await later(
-    "SET sql_mode = 'PAD_CHAR_TO_FULL_LENGTH', lc_time_names = 'de_DE'",
-    "INSERT padded (c, d) VALUES ('a', '2020-01-01')",
-  );
-  for (const stored of await onEachMember(
-    'SELECT day, size, month FROM booking, padded ORDER BY id',
-  ))
-    assert.deepEqual(stored, [
-      ['2020-01-01', 9, 'Januar'],
-      ['2020-01-03', 9, 'Januar'],
-    ]);
-});
-
-test("a framework's settings at login lead to no refusal, and add no statement to its writes", async () => {
-  const connection = await session(
-    `CREATE TABLE post (id SERIAL, views INT UNSIGNED CHECK (views >= 0), at TIMESTAMP,
-      rest BIGINT AS (views - 1) STORED, share DECIMAL(9, 4) AS (views / 3))`,
-    'CREATE TABLE visit (id SERIAL, at TIMESTAMP, day DATE AS (DATE(at)) STORED)',
-    'CREATE PROCEDURE count_visit() INSERT visit (at) VALUES (NOW())',
-    "SET NAMES utf8mb4 COLLATE utf8mb4_unicode_ci, time_zone = '+00:00', sql_mode = 'TRADITIONAL'",
-    'CALL count_visit()',
-    "SET time_zone = '+09:00', sql_mode = CONCAT(@@sql_mode, ',NO_AUTO_VALUE_ON_ZERO')",
-    'INSERT visit (at) VALUES (NOW())',
-    'BEGIN',
-    'INSERT post (views, at) VALUES (1, NOW())',
-    'UPDATE post SET views = views + 1',
-    'SELECT * FROM visit FOR UPDATE',
-    'COMMIT',
-  );
-  assert.deepEqual(await rows(connection, "SHOW SESSION STATUS LIKE 'Com_savepoint'"), [
-    ['Com_savepoint', '0'],
-  ]);
-});
-
 test('a temporary MEMORY table is refused where a handler or dynamic SQL could undo its rows unseen', async () => {
   const table = 'TEMPORARY TABLE m (id INT PRIMARY KEY) ENGINE=MEMORY';
   const fill = 'INSERT INTO m VALUES (1), (2), (2); SELECT COUNT(*) FROM m';

@@ -1,5 +1,5 @@
 import { textOfBody, withSpaces, type HiddenSql } from './hidden-sql.ts';
-import { keyOf, writes } from './programs.ts';
+import { isPlain, keyOf, writes } from './programs.ts';
 import type { Statement } from './statement.ts';
 import {
   ddlExposuresIn,
@@ -20,9 +20,9 @@ export interface DependentTable {
 /** Tables by the {@link keyOf} their names. */
 export type TablesByName = ReadonlyMap<string, readonly DependentTable[]>;
 
-const OF_ROWS: readonly Feature[] = [...EXPRESSIONS, 'zone'];
+export const OF_ROWS: readonly Feature[] = [...EXPRESSIONS, 'zone', 'spatial'];
 
-/** Whether SQL with these names may refer to one of the tables that has a dependent expression. */
+/** Whether SQL with these names may refer to one of the tables that has a feature of its rows. */
 export const namesAnyOf = (
   tables: TablesByName,
   { names, schema }: { readonly names: ReadonlySet<string>; readonly schema: string },
@@ -83,6 +83,13 @@ export function accessesIn(
   ];
 }
 
+/** Other names than plain ones share a key. Only their ASCII prefix is the same in every spelling. */
+function maySpell(names: ReadonlySet<string>, table: string): boolean {
+  if (isPlain(table)) return true;
+  const prefix = table.replace(/\W.*/s, '').toLowerCase();
+  return names.values().some((name) => name.startsWith(prefix));
+}
+
 /** Returns the features that an access defines or evaluates. */
 export function featuresOf(
   { names, defines, evaluates, schemas, isComputed }: Access,
@@ -93,6 +100,7 @@ export function featuresOf(
   const evaluated = [...(isComputed === true ? tables.keys() : keys)]
     .flatMap((key) => tables.get(key) ?? [])
     .filter(({ schema }) => defaults.has(keyOf(schema)) || keys.has(keyOf(schema)))
+    .filter(({ name }) => isComputed === true || maySpell(names, name))
     .map(({ feature }) => feature)
     .filter((feature) => evaluates.includes(feature));
   return [...defines, ...evaluated];

@@ -65,6 +65,7 @@ function combine(before: Statement, next: Statement, names: ReadonlySet<string>)
     setsLastInsertId: either('setsLastInsertId'),
     assignsVariable: either('assignsVariable'),
     bindsResults: either('bindsResults'),
+    setsZone: either('setsZone'),
     needsAnnouncement: either('needsAnnouncement'),
 
     // `Combination` collects these, because merging them in pairs would take quadratic time.
@@ -74,6 +75,10 @@ function combine(before: Statement, next: Statement, names: ReadonlySet<string>)
     overrides: undefined,
     numberedTables: undefined,
     routines: undefined,
+    targets: undefined,
+
+    // `Review` adds this.
+    dynamic: undefined,
 
     // `describe` derives these from the whole query.
     changesCatalog: undefined,
@@ -103,6 +108,7 @@ export class Combination {
   readonly #preparations = new Map<string, boolean>();
   readonly #numberedTables: Buffer[] = [];
   readonly #overrides = new Set<string>();
+  readonly #targets = { written: new Set<string>(), changed: new Set<string>() };
   #all: Statement;
   #setsMode = false;
 
@@ -133,6 +139,7 @@ export class Combination {
       variables: this.#variables,
       ...(this.#preparations.size > 0 && { preparations: this.#preparations }),
       ...(this.#routines.size > 0 && { routines: [...this.#routines] }),
+      ...(this.#targets.written.size > 0 && { targets: this.#targets }),
       ...(this.#overrides.size > 0 && { overrides: [...this.#overrides] }),
       ...(this.#numberedTables.length > 0 && { numberedTables: this.#numberedTables }),
     };
@@ -158,6 +165,8 @@ export class Combination {
     if (!this.hasDefinition) for (const name of overrides) this.#overrides.add(name);
     if (this.#isFull()) return;
     for (const name of names) this.#names.add(name);
+    for (const how of ['written', 'changed'] as const)
+      for (const name of statement.targets?.[how] ?? []) this.#targets[how].add(name);
     if (!this.hasDefinition) for (const name of statement.routines ?? []) this.#routines.add(name);
     for (const name of variables ?? []) this.#variables.add(name);
     // Ignore a DEALLOCATE that follows the start of a stored program's definition. The DEALLOCATE

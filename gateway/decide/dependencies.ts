@@ -1,11 +1,17 @@
+import { TO_TIME } from '../../common/mysql/time-conversions.ts';
 import type { Feature } from './unlogged-variables.ts';
 
 /** What a table has that replicas evaluate again. */
 export interface Definition {
-  /** The generated columns, functional indexes and CHECK constraints, as MySQL has normalized them. */
+  /**
+   * The generated columns, functional indexes and CHECK constraints, as MySQL has normalized them.
+   * A column's expression is followed by ` as ` and its type.
+   */
   readonly expressions: readonly string[];
   /** The names of the TIMESTAMP columns. */
   readonly timestamps: readonly string[];
+  /** The names of the columns that can hold text. */
+  readonly texts: readonly string[];
   readonly hasUnsigned: boolean;
 }
 
@@ -15,7 +21,7 @@ const PATTERNS: readonly (readonly [Feature, RegExp])[] = [
   ['week', /extract\(week from /],
   ['aes', /aes_(?:en|de)crypt\(/],
   ['locale', /\b(?:day|month)name\(/],
-  ['zone', /\bfrom_unixtime\(/],
+  ['zone', /\bfrom_unixtime\(| as timestamp\b/],
 ];
 const NULL_TEST = /`[^`]*` is (?:not )?null/g;
 
@@ -23,6 +29,7 @@ const NULL_TEST = /`[^`]*` is (?:not )?null/g;
 export function featuresOfTable({
   expressions,
   timestamps,
+  texts,
   hasUnsigned,
 }: Definition): readonly Feature[] {
   const text = expressions.join().toLowerCase();
@@ -31,15 +38,11 @@ export function featuresOfTable({
   );
   if (text.includes(' - ') && (hasUnsigned || text.includes('unsigned')))
     features.add('subtraction');
-  const values = text.replaceAll(NULL_TEST, '');
-  const isUsed = (name: string): boolean =>
-    !/^\w+$/.test(name) || values.includes(`\`${name.toLowerCase()}\``);
-  if (timestamps.some(isUsed)) features.add('zone');
+  const reads = (expression: string, columns: readonly string[]): boolean =>
+    columns.some((name) => !/^\w+$/.test(name) || expression.includes(`\`${name.toLowerCase()}\``));
+  const isZoned = (expression: string): boolean =>
+    reads(expression, timestamps) || (TO_TIME.test(expression) && reads(expression, texts));
+  if (expressions.some((one) => isZoned(one.toLowerCase().replaceAll(NULL_TEST, ''))))
+    features.add('zone');
   return [...features];
 }
-
-const UTC = /^(?:\+00:00|(?:etc\/)?(?:utc|gmt))$/i;
-
-/** Whether two values of `time_zone` are certain to convert every time alike. */
-export const isSameZone = (one: string, other: string): boolean =>
-  one === other || (UTC.test(one) && UTC.test(other));

@@ -62,7 +62,7 @@ const addsExpression = ({ verb, head, hasExpression }: Outline): boolean =>
 
 function statementOf(outline: Outline, sql: Buffer): Statement {
   const form = formOf(outline, sql);
-  const { verb, names, words, calls, reads, setsLastInsertId } = outline;
+  const { verb, names, words, calls, reads, setsLastInsertId, targets } = outline;
   if (form.defines !== undefined)
     return { ...form, uses: [], names, time: 'running', reach: 'commit' };
   const uses = [...(form.uses ?? [])];
@@ -81,6 +81,8 @@ function statementOf(outline: Outline, sql: Buffer): Statement {
     ...(form.kind !== 'ddl' && !WITH_ACCOUNTS.has(verb) && { variables: userVariables }),
     ...trackingReadOf(outline),
     ...overridesOf(outline),
+    ...(targets && { targets: { written: targets.written, changed: targets.changed } }),
+    ...((outline.hintsZone || (verb === 'set' && names.has('time_zone'))) && { setsZone: true }),
     ...(callsRoutine && (form.kind !== 'other' || verb === 'call') && routinesOf(outline)),
     ...(addsExpression(outline) && { needsAnnouncement: true }),
     leavesState: form.leavesState === true || assignsVariable || usesNamedLock,
@@ -111,11 +113,12 @@ function withDefinition(statement: Statement, sql: Buffer): Statement {
   if (sql.length > MAX_DEFINITION_BYTES)
     return { ...statement, hasDefinition: true, changesCatalog: true, pin: UNKNOWN_STATEMENT };
   const { defines } = statement;
-  const { effects, names } = effectsOf(sql.toString('latin1'), defines === 'view');
+  const { effects, names, targets } = effectsOf(sql.toString('latin1'), defines === 'view');
   return {
     ...statement,
     uses: effects.has('lastInsertId') ? [...statement.uses, 'lastInsertId'] : statement.uses,
     hasDefinition: true,
+    targets,
     needsAnnouncement:
       statement.needsAnnouncement === true ||
       CHECKED_EFFECTS.some((effect) => effects.has(effect)) ||

@@ -1,6 +1,7 @@
 import { DEFAULT_DIALECT, Tokenizer } from '../../common/sql/tokenizer.ts';
 import { LOCK_FUNCTIONS, TIME_FUNCTIONS } from './built-ins.ts';
 import { isUserVariable, textOf, valueOf } from './outline.ts';
+import { TargetFinder } from './targets.ts';
 import { UNLOGGED_VARIABLES } from './unlogged-variables.ts';
 
 /**
@@ -37,6 +38,7 @@ export const CHECKED_EFFECTS: readonly Effect[] = ['rowCount', 'overrides', 'alt
 export interface Body {
   readonly effects: Set<Effect>;
   readonly names: Set<string>;
+  readonly targets: TargetFinder;
 }
 
 /** The other ways to write the condition NOT FOUND. */
@@ -131,7 +133,7 @@ function* statementsOf(text: string): Generator<readonly string[]> {
   yield statement;
 }
 
-function addTo({ effects, names }: Body, text: string, isView: boolean): void {
+function addTo({ effects, names, targets }: Body, text: string, isView: boolean): void {
   let hasOwnFoundRows = false;
   const prepared = new Set<string>();
   for (const tokens of statementsOf(text)) {
@@ -140,11 +142,13 @@ function addTo({ effects, names }: Body, text: string, isView: boolean): void {
       const effect = effectAt(tokens, index, isView);
       if (effect !== undefined && !(effect === 'foundRows' && hasOwnFoundRows)) effects.add(effect);
       names.add(valueOf(token));
+      targets.add(token, /^`|^[\w$\x80-\uffff]/.test(token) ? valueOf(token) : undefined);
       if (tokens[index - 1] !== 'prepare') continue;
       if (tokens[index + 1] === 'from') prepared.add(valueOf(token));
       else if (['deallocate', 'drop'].includes(tokens[index - 2] ?? ''))
         prepared.delete(valueOf(token));
     }
+    targets.add(';');
     hasOwnFoundRows ||= tokens.includes('sql_calc_found_rows');
   }
   if (prepared.size > 0) effects.add('prepares');
@@ -158,7 +162,7 @@ function addTo({ effects, names }: Body, text: string, isView: boolean): void {
  */
 export function effectsOf(sql: string, isView = false): Body {
   const text = sql.replaceAll(NOT_FOUND, 'NOT FOUND');
-  const body: Body = { effects: new Set(), names: new Set() };
+  const body: Body = { effects: new Set(), names: new Set(), targets: new TargetFinder() };
   const flat = OPENERS.reduce((rest, opener) => rest.replaceAll(opener, ' '), text);
   for (const version of [text, flat]) addTo(body, version, isView);
   return body;

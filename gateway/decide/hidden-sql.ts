@@ -73,8 +73,10 @@ export function definedBy(
     return [];
   const body = sql.toString('utf8', 0, MAX_TEXT_BYTES);
   const program = { schema, name: '', kind: 'procedure', handle: '', body } as const;
-  const { names, effects } = effectsOf(body);
-  return [{ ...program, names, effects: new Map(effects.values().map((one) => [one, program])) }];
+  const { names, targets, effects } = effectsOf(body);
+  return [
+    { ...program, names, targets, effects: new Map(effects.values().map((one) => [one, program])) },
+  ];
 }
 
 /** Adds the programs that dynamic SQL may run to those that a statement reaches by itself. */

@@ -1,5 +1,6 @@
 import type { Tokenizer } from '../../common/sql/tokenizer.ts';
 import { InsertHead } from './insert-head.ts';
+import { TargetFinder, WRITE_VERBS } from './targets.ts';
 
 /**
  * How many leading tokens of a `SET` statement are kept. This covers the whole `SET` that a driver
@@ -90,6 +91,10 @@ export class Outline {
   hintsTime = false;
   /** Whether an optimizer hint may set `div_precision_increment`. */
   hintsDivision = false;
+  /** Whether an optimizer hint may set `time_zone`. */
+  hintsZone = false;
+  /** Undefined unless the statement is a write. */
+  targets: TargetFinder | undefined;
   /** The first column and first value of an INSERT or REPLACE. Undefined for other statements. */
   insert: InsertHead | undefined;
   /** The keyword TABLE occurs twice, as in `CREATE TABLE a AS TABLE b`. */
@@ -121,6 +126,7 @@ export class Outline {
       const hint = tokens.content('latin1').toLowerCase();
       this.hintsTime ||= hint.includes('timestamp');
       this.hintsDivision ||= hint.includes('div_precision_increment');
+      this.hintsZone ||= hint.includes('time_zone');
       return true;
     }
     const isInHead = this.length < (this.verb === 'set' ? HEAD_TOKENS : SHORT_HEAD_TOKENS);
@@ -144,6 +150,8 @@ export class Outline {
     else if (kind === 'userVariable') this.#addUserVariable(valueOf(text));
     else if (this.#isInSystemVariable) this.#addSystemVariable(tokens.name());
     if (!isName) this.#name = undefined;
+    if (text === this.verb && WRITE_VERBS.has(text)) this.targets ??= new TargetFinder();
+    this.targets?.add(text, this.#name);
     this.#previous = text;
     return true;
   }

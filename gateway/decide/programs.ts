@@ -1,5 +1,6 @@
 import { effectsOf, RESULTS, type Body, type Effect } from './effects.ts';
 import type { Statement } from './statement.ts';
+import type { Targets } from './targets.ts';
 
 /** A stored function, procedure, trigger or view. */
 export interface Program {
@@ -17,6 +18,7 @@ export interface Program {
 
 export interface AnalyzedProgram extends Program {
   readonly names: ReadonlySet<string>;
+  readonly targets: Targets;
   /**
    * The effects that running this stored program can have on a session, including through programs
    * that it calls. Each effect maps to the program whose own body causes the effect.
@@ -103,7 +105,7 @@ export class Catalog {
       const body = bodies.get(key) ?? effectsOf(program.body, program.kind === 'view');
       bodies.set(key, body);
       const effects = new Map(body.effects.values().map((effect) => [effect, program]));
-      return { ...program, names: body.names, effects };
+      return { ...program, names: body.names, targets: body.targets, effects };
     });
     this.#byHandle = Map.groupBy(all, ({ handle }) => keyOf(handle));
     this.#callees = new Map(all.map((caller) => [caller, this.#findCallees(caller)]));

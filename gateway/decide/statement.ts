@@ -1,3 +1,5 @@
+import type { Targets } from './targets.ts';
+
 /**
  * Classifies a statement by how it can commit.
  * - `read` and `write` commit nothing inside a transaction.
@@ -144,6 +146,17 @@ export interface Statement extends Form {
    * or an optimizer hint.
    */
   readonly overrides?: readonly string[];
+  /** The query may set `time_zone`, with SET or an optimizer hint. */
+  readonly setsZone?: boolean;
+  /** What the query's own text writes. Undefined if it has no write. */
+  readonly targets?: Targets;
+  /**
+   * The words of the dynamic SQL that the command may run, and whether it may compute a table's name.
+   * They depend on the session, so `Review` adds them.
+   */
+  readonly dynamic?:
+    | { readonly names: ReadonlySet<string>; readonly isComputed: boolean }
+    | undefined;
   readonly assignsVariable?: boolean;
   /** The statement takes or releases a named lock. */
   readonly usesNamedLock?: boolean;

@@ -2,8 +2,16 @@ import { DEFAULT_DIALECT, Tokenizer, type Dialect } from '../../common/sql/token
 import { objectOf } from './forms.ts';
 import { Outline, textOf, valueOf } from './outline.ts';
 
-/** A part of a definition whose result depends on a session variable. */
-export type Feature = 'week' | 'division' | 'aes' | 'locale' | 'subtraction' | 'zone' | 'fulltext';
+/** A part of a definition whose result depends on a session variable, or that replicas may not support. */
+export type Feature =
+  | 'week'
+  | 'division'
+  | 'aes'
+  | 'locale'
+  | 'subtraction'
+  | 'zone'
+  | 'fulltext'
+  | 'spatial';
 
 /** The flag of `sql_mode` that counts as a variable of its own, with the values ON and OFF. */
 export const SIGNED_SUBTRACTION = 'no_unsigned_subtraction';

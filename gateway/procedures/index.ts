@@ -3,7 +3,13 @@ import { BARRIER_ROUTINES, EXCHANGE_POSITIONS, RECORD_EPOCH, WITHDRAW } from './
 import { CONFIRM_EPOCH, CONFIRMATION_ROUTINES } from './confirmation.ts';
 import { INSPECT, INSPECTION_ROUTINES } from './inspection.ts';
 import { ACQUIRE_LEASE, LEASE_ROUTINES, REVOKE_LEASE, SURVEY } from './leases.ts';
-import { LIST_ACCOUNTS, LIST_DEPENDENT_TABLES, LIST_PROGRAMS, LIST_ROUTINES } from './lists.ts';
+import {
+  LIST_ACCOUNTS,
+  LIST_DEPENDENT_TABLES,
+  LIST_INDEXES,
+  LIST_PROGRAMS,
+  LIST_ROUTINES,
+} from './lists.ts';
 import { CLEAR_INSERT_ID, RESTORE_COUNTS, RESULT_ROUTINES } from './results.ts';
 import { qualified, type Routines } from './routine.ts';
 import {
@@ -11,12 +17,12 @@ import {
   CHECK_LIMITS,
   ENTER,
   FIND_SESSION,
-  LOG_TIME_ZONE,
   READ_PASSWORDS,
   SESSION_ROUTINES,
   SWITCH_TAG,
   TICKET_KEY,
 } from './sessions.ts';
+import { LOG_TIME_ZONE, TIME_ZONE_ROUTINES } from './time-zone.ts';
 
 /*
  * The gateway's stored routines perform operations for which an application's account lacks the
@@ -25,7 +31,7 @@ import {
  * would revoke its grants.
  */
 
-export const ADMIT = qualified('gateway_admit_7');
+export const ADMIT = qualified('gateway_admit_8');
 
 const grantTo = (routine: string): string => `
   SET @holdfast_grant = CONCAT('GRANT EXECUTE ON ${routine} TO ', QUOTE(account), '@''%''');
@@ -51,6 +57,7 @@ END`;
 
 export const ROUTINES: Routines = {
   ...SESSION_ROUTINES,
+  ...TIME_ZONE_ROUTINES,
   ...RESULT_ROUTINES,
   ...INSPECTION_ROUTINES,
   ...BARRIER_ROUTINES,
@@ -69,6 +76,7 @@ export const GRANTS_TO_GATEWAY: readonly string[] = [
     LIST_PROGRAMS,
     LIST_ACCOUNTS,
     LIST_DEPENDENT_TABLES,
+    LIST_INDEXES,
     CHECK_ACCOUNT,
     CHECK_LIMITS,
     FIND_SESSION,

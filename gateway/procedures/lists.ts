@@ -1,9 +1,11 @@
+import { TEXT_TYPE } from '../../common/mysql/time-conversions.ts';
 import { OPERATOR_DATABASE } from '../../common/names.ts';
 import { qualified, type Routines } from './routine.ts';
 
 export const LIST_PROGRAMS = qualified('gateway_list_programs_2');
 export const LIST_ACCOUNTS = qualified('gateway_list_accounts_1');
-export const LIST_DEPENDENT_TABLES = qualified('gateway_list_dependent_tables_2');
+export const LIST_DEPENDENT_TABLES = qualified('gateway_list_dependent_tables_3');
+export const LIST_INDEXES = qualified('gateway_list_indexes_1');
 
 const OF_USERS = `NOT IN ('mysql', 'sys', '${OPERATOR_DATABASE}')`;
 
@@ -35,45 +37,66 @@ const CREATE_LIST_ACCOUNTS = `CREATE PROCEDURE ${LIST_ACCOUNTS}()
 
 const CONSTRAINT_ID = "CONCAT(HEX(constraint_schema), '.', HEX(constraint_name))";
 
+const IS_TEXT = `data_type REGEXP '${TEXT_TYPE.source}'`;
+
 const asText = (column: string): string => `CONVERT(${column} USING utf8mb4)`;
 
 /**
  * Lists the global values of the session variables that replicas may not receive, the tables that
- * have expressions, and those with a FULLTEXT index. Parts are matched to their tables by grouping,
- * because a join of these views takes quadratic time. A generated TIMESTAMP counts as using itself.
+ * have expressions, and those with a FULLTEXT or SPATIAL index. Parts are matched to their tables by
+ * grouping, because a join of these views takes quadratic time.
  */
 const CREATE_LIST_DEPENDENT_TABLES = `CREATE PROCEDURE ${LIST_DEPENDENT_TABLES}()
 BEGIN
   SELECT @@global.default_week_format AS default_week_format,
     @@global.div_precision_increment AS div_precision_increment,
     @@global.block_encryption_mode AS block_encryption_mode,
-    @@global.lc_time_names AS lc_time_names, @@global.time_zone AS time_zone,
+    @@global.lc_time_names AS lc_time_names,
     IF(FIND_IN_SET('NO_UNSIGNED_SUBTRACTION', @@global.sql_mode), 'ON', 'OFF') AS no_unsigned_subtraction,
     IF(@@global.innodb_ft_enable_stopword, 'ON', 'OFF') AS innodb_ft_enable_stopword,
     IFNULL(@@global.innodb_ft_user_stopword_table, '') AS innodb_ft_user_stopword_table;
   SELECT db AS 'schema', name, CAST(JSON_OBJECT('expressions', JSON_ARRAYAGG(IFNULL(body, '')),
-    'timestamps', JSON_ARRAYAGG(stamp), 'unsigned', MAX(is_unsigned)) AS CHAR CHARSET utf8mb4) AS definition
+    'timestamps', JSON_ARRAYAGG(stamp), 'texts', JSON_ARRAYAGG(txt), 'unsigned', MAX(is_unsigned))
+    AS CHAR CHARSET utf8mb4) AS definition
   FROM (
     SELECT table_schema, table_name, ${asText(`IF(generation_expression = '', NULL,
-        CONCAT(generation_expression, IF(data_type = 'timestamp', CONCAT('\`', column_name, '\`'), '')))`)},
-      ${asText("IF(data_type = 'timestamp', column_name, NULL)")}, column_type LIKE '%unsigned%'
+        CONCAT(generation_expression, ' as ', data_type))`)},
+      ${asText("IF(data_type = 'timestamp', column_name, NULL)")},
+      ${asText(`IF(${IS_TEXT}, column_name, NULL)`)}, column_type LIKE '%unsigned%'
     FROM information_schema.columns WHERE table_schema ${OF_USERS}
-      AND (generation_expression <> '' OR data_type = 'timestamp' OR column_type LIKE '%unsigned%')
-    UNION ALL SELECT table_schema, table_name, ${asText('expression')}, NULL, 0
+      AND (generation_expression <> '' OR data_type = 'timestamp' OR ${IS_TEXT} OR column_type LIKE '%unsigned%')
+    UNION ALL SELECT table_schema, table_name, ${asText('expression')}, NULL, NULL, 0
     FROM information_schema.statistics WHERE expression IS NOT NULL
-    UNION ALL SELECT MAX(db), MAX(name), MAX(body), NULL, 0 FROM (
+    UNION ALL SELECT MAX(db), MAX(name), MAX(body), NULL, NULL, 0 FROM (
       SELECT ${CONSTRAINT_ID}, table_schema, table_name, NULL
       FROM information_schema.table_constraints WHERE constraint_type = 'CHECK'
       UNION ALL SELECT ${CONSTRAINT_ID}, NULL, NULL, ${asText('check_clause')}
       FROM information_schema.check_constraints
     ) AS halves (id, db, name, body) GROUP BY id
-  ) AS parts (db, name, body, stamp, is_unsigned) WHERE db IS NOT NULL GROUP BY db, name HAVING COUNT(body) > 0;
-  SELECT DISTINCT table_schema AS 'schema', table_name AS name
-  FROM information_schema.statistics WHERE index_type = 'FULLTEXT';
+  ) AS parts (db, name, body, stamp, txt, is_unsigned) WHERE db IS NOT NULL GROUP BY db, name HAVING COUNT(body) > 0;
+  SELECT table_schema AS 'schema', table_name AS name, MAX(index_type = 'FULLTEXT') AS hasFulltext,
+    MAX(index_type = 'SPATIAL') AS hasSpatial, MAX(index_name = 'PRIMARY') AS hasKey
+  FROM information_schema.statistics GROUP BY table_schema, table_name HAVING hasFulltext OR hasSpatial;
+END`;
+
+const NAME = 'VARCHAR(64) CHARSET utf8mb3 COLLATE utf8mb3_bin';
+const quoting = (name: string): string => `'\`', REPLACE(${name}, '\`', '\`\`'), '\`'`;
+
+/** Lists a table's columns with an SRID, and its indexes, whose order only SHOW INDEX has. */
+const CREATE_LIST_INDEXES = `CREATE PROCEDURE ${LIST_INDEXES}(db ${NAME}, owner ${NAME})
+BEGIN
+  DECLARE EXIT HANDLER FOR 1049, 1146 BEGIN END;
+  SELECT column_name AS name FROM information_schema.columns
+  WHERE table_schema = db AND table_name = owner AND srs_id IS NOT NULL;
+  SET @holdfast_show = CONCAT('SHOW INDEX FROM ', ${quoting('db')}, '.', ${quoting('owner')});
+  PREPARE holdfast_show FROM @holdfast_show;
+  EXECUTE holdfast_show;
+  DEALLOCATE PREPARE holdfast_show;
 END`;
 
 export const LIST_ROUTINES: Routines = {
   [LIST_DEPENDENT_TABLES]: CREATE_LIST_DEPENDENT_TABLES,
+  [LIST_INDEXES]: CREATE_LIST_INDEXES,
   [LIST_PROGRAMS]: CREATE_LIST_PROGRAMS,
   [LIST_ACCOUNTS]: CREATE_LIST_ACCOUNTS,
 };

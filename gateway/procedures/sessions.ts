@@ -4,9 +4,8 @@ import { MARKS, SESSION_MARK } from './marks.ts';
 import { qualified, type Routines } from './routine.ts';
 
 export const TICKET_KEY = qualified('gateway_ticket_key_1');
-export const ENTER = qualified('gateway_enter_6');
+export const ENTER = qualified('gateway_enter_7');
 export const SWITCH_TAG = qualified('gateway_switch_tag_1');
-export const LOG_TIME_ZONE = qualified('gateway_log_time_zone_1');
 export const CHECK_ACCOUNT = qualified('gateway_check_account_1');
 export const READ_PASSWORDS = qualified('gateway_read_passwords_1');
 export const CHECK_LIMITS = qualified('gateway_check_limits_1');
@@ -77,18 +76,6 @@ ELSE
   SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = ${REFUSED}, MESSAGE_TEXT = 'ticket';
 END IF`;
 
-export const SAVEPOINT = 'SAVEPOINT holdfast_settings';
-
-/**
- * Writes the session's time zone to the binary log. MySQL adds the zone to an event only if the same
- * command has used it.
- */
-const CREATE_LOG_TIME_ZONE = `CREATE PROCEDURE ${LOG_TIME_ZONE}()
-BEGIN
-  DECLARE unused DATETIME DEFAULT FROM_UNIXTIME(1);
-  ${SAVEPOINT};
-END`;
-
 /**
  * Checks the host and TLS restrictions of an account whose password has expired. Such an account
  * cannot call procedures, so this procedure runs on one of the gateway's own connections instead of
@@ -128,7 +115,6 @@ export const SESSION_ROUTINES: Routines = {
   [TICKET_KEY]: CREATE_TICKET_KEY,
   [ENTER]: CREATE_ENTER,
   [SWITCH_TAG]: CREATE_SWITCH_TAG,
-  [LOG_TIME_ZONE]: CREATE_LOG_TIME_ZONE,
   [CHECK_ACCOUNT]: CREATE_CHECK_ACCOUNT,
   [READ_PASSWORDS]: CREATE_READ_PASSWORDS,
   [CHECK_LIMITS]: CREATE_CHECK_LIMITS,

@@ -1,3 +1,4 @@
+import { TEXT_TYPE, TO_TIME } from '../../common/mysql/time-conversions.ts';
 import { bytesOf } from '../../common/sql/latin1.ts';
 import { literals, qualified, quoted } from '../../common/sql/quote.ts';
 import { blocker, type Finding } from './finding.ts';
@@ -13,13 +14,6 @@ const NEUTRAL = /`[^`]+` is (?:not )?null|unix_timestamp\(`[^`]+`\)|str_to_date\
  * differ from the source's.
  */
 const ZONED = /from_unixtime\(|convert_tz\(.*system/s;
-const TEXT_TYPE = /char|text|binary|blob|json/;
-/**
- * Matches conversions to a temporal type. Text with a UTC offset is converted to the session's time
- * zone.
- */
-const TO_TIME =
-  / (?:as|returning) (?:date|time|year)| interval |\b(?:(?:year|quarter|month|week|day|hour|minute|date|time)\w*|to_days|to_seconds|last_day|extract|addtime|subtime|convert_tz)\(/;
 
 /**
  * Whether the value of a generated column or index expression depends on the time zone.

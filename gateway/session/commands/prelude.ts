@@ -1,5 +1,6 @@
 import type { Catalog } from '../../decide/programs.ts';
 import { runsHiddenSql, type Statement, type Use } from '../../decide/statement.ts';
+import { mayWrite } from '../../decide/writes.ts';
 import { SessionEnded } from '../../errors.ts';
 import { COM } from '../../protocol/constants.ts';
 import { LARGE_BYTES } from '../../protocol/large-command.ts';
@@ -7,8 +8,9 @@ import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
 import { restoreFoundRows } from '../state/found-rows.ts';
 import { mayCallUnlisted, readsWarnings, usesOf, type Plan } from '../state/previous-results.ts';
-import { mayWrite, refusalForZone, settingSteps } from '../transaction/applier-settings.ts';
+import { refusalForZone, settingSteps } from '../transaction/applier-settings.ts';
 import type { Recorder } from '../transaction/recorder.ts';
+import { refusalForSpatial } from '../transaction/spatial-search.ts';
 import type { Command } from './command.ts';
 import type { Assignment, Step } from './step.ts';
 
@@ -33,6 +35,8 @@ interface Needs extends Pick<Steps, 'clock'> {
   readonly uses: readonly Use[];
   /** Whether the statement may call a stored routine that the gateway does not know yet. */
   readonly isUnlisted: boolean;
+  /** Whether the gateway runs an autocommit write in a transaction of its own. */
+  readonly wraps: boolean;
 }
 
 /**
@@ -72,14 +76,28 @@ export class Prelude {
     if ((isUnlisted || runsHiddenSql(statement)) && this.#mayNeedFoundRows(command))
       uses = [...uses, 'foundRows'];
     const runsSql = command.packet[0] === COM.query || command.packet[0] === COM.execute;
-    const settings = runsSql ? this.#settingSteps(link, statement, catalog) : NO_STEPS.clock;
+    const canWrap = this.#canWrap(command, uses);
+    const settings = runsSql ? this.#settingSteps(link, statement, canWrap) : NO_STEPS.clock;
     if ('instead' in settings) return settings;
     let clock = runsSql ? this.#clockSteps(statement, uses, catalog) : NO_STEPS.clock;
     if (settings.length > 0) clock = [...settings, ...clock];
-    const needs = { uses, clock, isUnlisted };
-    if (uses.length === 0) return this.#course(link, command, statement, needs);
-    return this.#fetchResults(link, needs).then(() =>
-      this.#course(link, command, statement, needs),
+    // A session that cannot move needs the transaction only for the settings.
+    const wraps = canWrap && (state.pin === undefined || settings.length > 0);
+    const needs = { uses, clock, isUnlisted, wraps };
+    if (uses.length === 0) return this.#course(link, statement, needs);
+    return this.#fetchResults(link, needs).then(() => this.#course(link, statement, needs));
+  }
+
+  #canWrap({ statement }: Command, uses: readonly Use[]): boolean {
+    const { state } = this.#recorder;
+    return (
+      statement?.kind === 'write' &&
+      statement.pin === undefined &&
+      state.isPlainAutocommit &&
+      !state.isPinnedForGood &&
+      // BEGIN would release the table locks, and clear the previous statement's warnings.
+      !state.handles.hasLockedTables &&
+      !readsWarnings(uses)
     );
   }
 
@@ -107,16 +125,9 @@ export class Prelude {
     if (clock.length > 0 && readsWarnings(uses)) await previous.keep(link.backend);
   }
 
-  #course(link: Link, command: Command, statement: Statement, needs: Needs): Course {
+  #course(link: Link, statement: Statement, needs: Needs): Course {
     const { state, previous } = this.#recorder;
-    const { uses, clock, isUnlisted } = needs;
-    const wraps =
-      command.statement?.kind === 'write' &&
-      state.isPlainAutocommit &&
-      (state.pin ?? statement.pin) === undefined &&
-      // If the write reads the previous statement's warnings, do not wrap the write in a
-      // transaction: BEGIN would clear the warnings.
-      !readsWarnings(uses);
+    const { uses, clock, isUnlisted, wraps } = needs;
     if (clock.length > 0 || wraps) previous.overwritten();
     const plan = previous.plan(statement, uses, state, isUnlisted);
     if ('lost' in plan)
@@ -132,14 +143,17 @@ export class Prelude {
   #settingSteps(
     { entry }: Link,
     statement: Statement,
-    catalog: Catalog,
+    canWrap: boolean,
   ): readonly Assignment[] | { readonly instead: Command } {
     const { state } = this.#recorder;
-    const mayDiffer = state.isInTransaction || state.snapshot.settings.timeZone !== undefined;
-    if (!mayDiffer || !entry.isWriter || !mayWrite(statement)) return NO_STEPS.clock;
+    if (!entry.isWriter || !mayWrite(statement)) return NO_STEPS.clock;
+    const { catalog } = this.#programs;
     const knowledge = { catalog, dependencies: this.#dependentTables.known() };
-    const instead = refusalForZone(statement, state, knowledge);
-    return instead === undefined ? settingSteps(statement, state, knowledge) : { instead };
+    const latest = { catalog, dependencies: this.#dependentTables.youngerThan(Infinity) };
+    const instead =
+      refusalForSpatial({ statement, schema: state.schema, catalog }, latest.dependencies) ??
+      refusalForZone(statement, state, latest, canWrap);
+    return instead === undefined ? settingSteps(statement, state, knowledge, canWrap) : { instead };
   }
 
   #clockSteps(statement: Statement, uses: readonly Use[], catalog: Catalog): readonly Assignment[] {

@@ -3,6 +3,7 @@ import { CHECKED_EFFECTS } from '../../decide/effects.ts';
 import { onlyDefines, schemasOf, type HiddenSql } from '../../decide/hidden-sql.ts';
 import { numberingIn, type Numbering } from '../../decide/numbering.ts';
 import { runsHiddenSql, type Statement } from '../../decide/statement.ts';
+import { dynamicOf } from '../../decide/writes.ts';
 import { ERRNO } from '../../protocol/constants.ts';
 import type { Packets } from '../../protocol/packets.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
@@ -12,16 +13,23 @@ import { runInOneOrder } from '../transaction/row-order.ts';
 import { refusalForVariables } from '../transaction/unlogged-variables.ts';
 import { signal, type Command } from './command.ts';
 
+const INDEX_DDL = new Set(['create', 'alter', 'drop', 'rename']);
 const NUMBERS_IN_EVENT = signal(
   ERRNO.notSupported,
   '42000',
   'An event cannot add an AUTO_INCREMENT column, because the members could number the rows differently. Run the ALTER TABLE itself',
 );
 
-/** Makes the gateway restore `ROW_COUNT()` for dynamic SQL that reads it. */
-function withUses(command: Command, statement: Statement, { names }: HiddenSql): Command {
-  if (!names.has('row_count') || !runsHiddenSql(statement)) return command;
-  return { ...command, statement: { ...statement, uses: [...statement.uses, 'rowCount'] } };
+/**
+ * Adds a command's dynamic SQL to its description: what it may write, and whether the gateway must
+ * restore `ROW_COUNT()` for it.
+ */
+function withDynamicSql(command: Command, statement: Statement, hidden: HiddenSql): Command {
+  const dynamic = dynamicOf(statement, hidden);
+  if (dynamic === undefined) return command;
+  const readsCount = hidden.names.has('row_count') && runsHiddenSql(statement);
+  const uses = readsCount ? [...statement.uses, 'rowCount' as const] : statement.uses;
+  return { ...command, statement: { ...statement, uses, dynamic } };
 }
 
 /**
@@ -89,7 +97,7 @@ export class Review {
     const coordinator = this.#coordinator;
     await this.#updateCatalog(statement);
     const { hidden, record } = await this.#dynamic.resolve(sent, statement);
-    const command = withUses(sent, statement, hidden);
+    const command = withDynamicSql(sent, statement, hidden);
     const run = async (): Promise<Packets> => {
       const packets = await this.#memoryTables.serve(command, hidden);
       record();
@@ -132,13 +140,31 @@ export class Review {
         programs.catalog.may(effect, { kind: 'other', names }, recorder.state.schema),
       );
     const addsExpression = mayDefine && definesExpression(hidden);
+    const isSpatial =
+      (kind === 'ddl' || kind === 'other') && this.#changesSpatial(statement, hidden);
     if (
+      isSpatial ||
       needsAnnouncement === true ||
       wrapsProgram ||
       addsExpression ||
       this.#leadsToTable(statement)
     )
       await announcements.announce();
+    // Nothing else keeps the next update from stopping the replicas, so even a slow listing is awaited.
+    if (isSpatial) await dependentTables.read().catch(() => undefined);
+  }
+
+  /** Whether DDL may add a SPATIAL index, or change the other indexes of a table that has one. */
+  #changesSpatial(statement: Statement, hidden: HiddenSql): boolean {
+    const { connector, recorder } = this.#coordinator;
+    const tables = connector.context.dependentTables.youngerThan(Infinity)?.spatial ?? new Map();
+    const schema = recorder.state.schema.toString();
+    const commands = [statement, hidden].map(({ names }) => ({ names, schema }));
+    return [...commands, ...hidden.programs].some(
+      (sql) =>
+        !sql.names.isDisjointFrom(INDEX_DDL) &&
+        (sql.names.has('spatial') || namesAnyOf(tables, sql)),
+    );
   }
 
   /** Whether DDL may make a dependent table reachable by another name, such as that of a view. */

@@ -260,7 +260,7 @@ export class Runner {
     const { state } = recorder;
     const beganAt = performance.now();
     const response = await link.exchange(command, state, {
-      before: [...steps.clock, BEGIN],
+      before: [BEGIN, ...steps.clock],
       setup: steps.setup,
       detail: state.tracking.detail,
     });

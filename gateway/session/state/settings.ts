@@ -43,8 +43,6 @@ export class Settings {
   readonly parsing: string;
   /** The values that the session has given to any of the {@link UNLOGGED_VARIABLES}. */
   readonly unlogged: ReadonlyMap<string, string>;
-  /** The `time_zone`, if the session has set it. */
-  readonly timeZone: string | undefined;
   /**
    * The SQL assignment for each variable name, ordered by when the variable last changed. The order
    * matters when the session is restored, because setting one variable can reset another.
@@ -54,9 +52,7 @@ export class Settings {
   constructor(
     assignments: ReadonlyMap<string, string> = new Map(),
     unlogged: ReadonlyMap<string, string> = new Map(),
-    timeZone?: string,
   ) {
-    this.timeZone = timeZone;
     this.unlogged = unlogged;
     this.#assignments = assignments;
     this.parsing = PARSING.map((name) => assignments.get(name)).join();
@@ -72,7 +68,7 @@ export class Settings {
    */
   with(variables: Tracked['variables'], collation?: string): Settings {
     const assignments = new Map(this.#assignments);
-    let { unlogged, timeZone } = this;
+    let { unlogged } = this;
     const append = (name: string, assignment: string): void => {
       assignments.delete(name);
       assignments.set(name, assignment);
@@ -84,7 +80,6 @@ export class Settings {
       if (name === 'character_set_database' || name === 'collation_database') continue;
       if (name === 'character_set_connection') assignments.delete('collation_connection');
       if (UNLOGGED_VARIABLES.has(name)) unlogged = new Map(unlogged).set(name, value.toString());
-      if (name === 'time_zone') timeZone = value.toString();
       if (name === 'sql_mode') unlogged = withMode(unlogged, value);
       append(name, `SESSION ${name} = ${literalOf(name, value)}`);
     }
@@ -93,7 +88,7 @@ export class Settings {
       for (const name of CONNECTION) assignments.delete(name);
       append(NAMES, collation);
     }
-    return new Settings(assignments, unlogged, timeZone);
+    return new Settings(assignments, unlogged);
   }
 
   /** The statements that restore the variables on a new connection. */

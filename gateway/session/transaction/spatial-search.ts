@@ -1,0 +1,20 @@
+import { programsOf, writesAnyOf, type Scope } from '../../decide/writes.ts';
+import type { Dependencies } from '../../dependent-tables.ts';
+import { ERRNO } from '../../protocol/constants.ts';
+import { signal, type Command } from '../commands/command.ts';
+
+const REFUSAL = signal(
+  ERRNO.notSupported,
+  '42000',
+  'Replicas cannot update or delete rows that they search by a SPATIAL index. Add a primary key to the table',
+);
+
+/** Refuses an update or a delete that would stop the replicas' appliers. */
+export function refusalForSpatial(
+  scope: Scope,
+  dependencies: Dependencies | undefined,
+): Command | undefined {
+  const tables = dependencies?.appendOnly;
+  if (tables === undefined || tables.size === 0) return undefined;
+  return writesAnyOf(tables, 'changed', scope, programsOf(scope)) ? REFUSAL : undefined;
+}
