@@ -161,10 +161,25 @@ test("a framework's settings at login lead to no refusal, and add no statement t
   ]);
 });
 
+test('a table with a stored column that depends on the zone needs a key for updates', async () => {
+  const connection = await session(
+    'CREATE TABLE arrival (n INT NOT NULL, at TIMESTAMP, hour INT AS (HOUR(at)) STORED)',
+    "INSERT arrival (n, at) VALUES (1, '2020-01-01 12:00')",
+    "SET time_zone = '-05:00'",
+  );
+  await assert.rejects(connection.query('UPDATE arrival SET n = 2'), {
+    errno: 1235,
+    message: /Add a primary key/,
+  });
+  await run(connection, 'ALTER TABLE arrival ADD UNIQUE (n)', 'UPDATE arrival SET n = 2');
+  const [first, ...others] = await onEachMember('SELECT n, hour FROM arrival');
+  assert.deepEqual(others, [first, first]);
+});
+
 test('an update or a delete is refused exactly while replicas would search by a SPATIAL index', async () => {
   const columns = 'n INT NOT NULL, g POINT NOT NULL SRID 0';
   const connection = await session(
-    `CREATE TABLE place (${columns}, SPATIAL KEY (g), KEY (n))`,
+    `CREATE TABLE place (${columns}, v INT AS (n + 1) INVISIBLE, KEY (v), SPATIAL KEY (g), KEY (n))`,
     `CREATE TABLE \`pla\`\`cé\` (${columns}, KEY (n), SPATIAL KEY (g))`,
     'CREATE VIEW places AS SELECT n FROM place',
     'CREATE PROCEDURE forget() DELETE FROM place',
@@ -173,7 +188,7 @@ test('an update or a delete is refused exactly while replicas would search by a 
     'UPDATE `pla``cé` SET n = 2 WHERE n IN (SELECT n FROM place)',
     "PREPARE s FROM 'DELETE FROM place'",
   );
-  const refusal = { errno: 1235, message: /SPATIAL index\. Add a primary key/ };
+  const refusal = { errno: 1235, message: /Add a primary key/ };
   for (const sql of [
     'UPDATE place SET n = 2',
     'WITH one AS (SELECT 1) DELETE FROM place',

@@ -1,4 +1,8 @@
-import { spatialSearchIndex, type IndexPart } from '../common/mysql/spatial-search.ts';
+import {
+  spatialSearchIndex,
+  type IndexPart,
+  type SpecialColumn,
+} from '../common/mysql/spatial-search.ts';
 import { literal } from '../common/sql/quote.ts';
 import type { Row } from '../mysql-client/connections/connections.ts';
 import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
@@ -26,9 +30,12 @@ export interface Dependencies {
   readonly tables: TablesByName;
   /** Those of the tables that depend on the time zone. */
   readonly zoned: TablesByName;
-  /** Those that have a SPATIAL index. */
-  readonly spatial: TablesByName;
-  /** Those in which replicas cannot find a row, because they search by that index. */
+  /** Those that have a SPATIAL index, or that depend on the time zone and have a stored generated column. */
+  readonly needingKey: TablesByName;
+  /**
+   * Those in which replicas may not find a row. Without a key, they search by that index, or for the
+   * column's value in the zone of the session that changes the row.
+   */
   readonly appendOnly: TablesByName;
 }
 
@@ -138,8 +145,10 @@ export class DependentTables {
   async #searchesSpatially(primary: Primary, { schema, name }: DependentTable): Promise<boolean> {
     const sql = `CALL ${LIST_INDEXES}(${literal(schema)}, ${literal(name)})`;
     const [columns = [], parts = []] = (await runOn(this.#topology, primary, sql, LIST_MS)).sets;
-    const withSrid = columns.map((row) => String(row['name']));
-    return spatialSearchIndex(parts as readonly IndexPart[], withSrid) !== undefined;
+    return (
+      spatialSearchIndex(parts as readonly IndexPart[], columns as readonly SpecialColumn[]) !==
+      undefined
+    );
   }
 
   readonly #list = coalesced(async (): Promise<Dependencies> => {
@@ -155,11 +164,19 @@ export class DependentTables {
     const [[globals = {}] = [], withExpressions = [], withIndexes = []] = sets;
     const having = (flag: string, feature: Feature): readonly DependentTable[] =>
       withIndexes.filter((row) => Number(row[flag]) === 1).map((row) => tableOf(row, feature));
-    const spatial = having('hasSpatial', 'spatial');
-    const appendOnly: DependentTable[] = [];
+    const withStored = withExpressions.filter(
+      (row) => Number(row['hasStored']) === 1 && featuresIn(row['definition']).includes('zone'),
+    );
+    const needingKey = [
+      ...having('hasSpatial', 'search'),
+      ...withStored.map((row) => tableOf(row, 'search')),
+    ];
+    const appendOnly = withStored
+      .filter((row) => Number(row['hasKey']) === 0)
+      .map((row) => tableOf(row, 'search'));
     for (const row of withIndexes) {
       if (Number(row['hasSpatial']) === 0 || Number(row['hasKey']) === 1) continue;
-      const table = tableOf(row, 'spatial');
+      const table = tableOf(row, 'search');
       if (await this.#searchesSpatially(primary, table)) appendOnly.push(table);
     }
     const tables = [
@@ -173,7 +190,7 @@ export class DependentTables {
       globals,
       tables: byName(tables),
       zoned: byName(tables.filter(({ feature }) => feature === 'zone')),
-      spatial: byName(spatial),
+      needingKey: byName(needingKey),
       appendOnly: byName(appendOnly),
       beganAt,
       cacheMs: Math.max(CACHE_MS, (performance.now() - beganAt) * CACHE_FACTOR),

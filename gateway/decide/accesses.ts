@@ -20,7 +20,7 @@ export interface DependentTable {
 /** Tables by the {@link keyOf} their names. */
 export type TablesByName = ReadonlyMap<string, readonly DependentTable[]>;
 
-export const OF_ROWS: readonly Feature[] = [...EXPRESSIONS, 'zone', 'spatial'];
+export const OF_ROWS: readonly Feature[] = [...EXPRESSIONS, 'zone', 'search'];
 
 /** Whether SQL with these names may refer to one of the tables that has a feature of its rows. */
 export const namesAnyOf = (

@@ -11,7 +11,7 @@ export type Feature =
   | 'subtraction'
   | 'zone'
   | 'fulltext'
-  | 'spatial';
+  | 'search';
 
 /** The flag of `sql_mode` that counts as a variable of its own, with the values ON and OFF. */
 export const SIGNED_SUBTRACTION = 'no_unsigned_subtraction';

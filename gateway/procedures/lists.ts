@@ -1,3 +1,4 @@
+import { IS_SPECIAL } from '../../common/mysql/spatial-search.ts';
 import { TEXT_TYPE } from '../../common/mysql/time-conversions.ts';
 import { OPERATOR_DATABASE } from '../../common/names.ts';
 import { qualified, type Routines } from './routine.ts';
@@ -57,23 +58,26 @@ BEGIN
     IFNULL(@@global.innodb_ft_user_stopword_table, '') AS innodb_ft_user_stopword_table;
   SELECT db AS 'schema', name, CAST(JSON_OBJECT('expressions', JSON_ARRAYAGG(IFNULL(body, '')),
     'timestamps', JSON_ARRAYAGG(stamp), 'texts', JSON_ARRAYAGG(txt), 'unsigned', MAX(is_unsigned))
-    AS CHAR CHARSET utf8mb4) AS definition
+    AS CHAR CHARSET utf8mb4) AS definition, MAX(is_stored) AS hasStored, MAX(is_key) AS hasKey
   FROM (
     SELECT table_schema, table_name, ${asText(`IF(generation_expression = '', NULL,
         CONCAT(generation_expression, ' as ', data_type))`)},
       ${asText("IF(data_type = 'timestamp', column_name, NULL)")},
-      ${asText(`IF(${IS_TEXT}, column_name, NULL)`)}, column_type LIKE '%unsigned%'
+      ${asText(`IF(${IS_TEXT}, column_name, NULL)`)}, column_type LIKE '%unsigned%',
+      extra LIKE '%STORED%', column_key = 'PRI'
     FROM information_schema.columns WHERE table_schema ${OF_USERS}
-      AND (generation_expression <> '' OR data_type = 'timestamp' OR ${IS_TEXT} OR column_type LIKE '%unsigned%')
-    UNION ALL SELECT table_schema, table_name, ${asText('expression')}, NULL, NULL, 0
+      AND (generation_expression <> '' OR data_type = 'timestamp' OR ${IS_TEXT}
+        OR column_type LIKE '%unsigned%' OR column_key = 'PRI')
+    UNION ALL SELECT table_schema, table_name, ${asText('expression')}, NULL, NULL, 0, 0, 0
     FROM information_schema.statistics WHERE expression IS NOT NULL
-    UNION ALL SELECT MAX(db), MAX(name), MAX(body), NULL, NULL, 0 FROM (
+    UNION ALL SELECT MAX(db), MAX(name), MAX(body), NULL, NULL, 0, 0, 0 FROM (
       SELECT ${CONSTRAINT_ID}, table_schema, table_name, NULL
       FROM information_schema.table_constraints WHERE constraint_type = 'CHECK'
       UNION ALL SELECT ${CONSTRAINT_ID}, NULL, NULL, ${asText('check_clause')}
       FROM information_schema.check_constraints
     ) AS halves (id, db, name, body) GROUP BY id
-  ) AS parts (db, name, body, stamp, txt, is_unsigned) WHERE db IS NOT NULL GROUP BY db, name HAVING COUNT(body) > 0;
+  ) AS parts (db, name, body, stamp, txt, is_unsigned, is_stored, is_key)
+  WHERE db IS NOT NULL GROUP BY db, name HAVING COUNT(body) > 0;
   SELECT table_schema AS 'schema', table_name AS name, MAX(index_type = 'FULLTEXT') AS hasFulltext,
     MAX(index_type = 'SPATIAL') AS hasSpatial, MAX(index_name = 'PRIMARY') AS hasKey
   FROM information_schema.statistics GROUP BY table_schema, table_name HAVING hasFulltext OR hasSpatial;
@@ -82,12 +86,12 @@ END`;
 const NAME = 'VARCHAR(64) CHARSET utf8mb3 COLLATE utf8mb3_bin';
 const quoting = (name: string): string => `'\`', REPLACE(${name}, '\`', '\`\`'), '\`'`;
 
-/** Lists a table's columns with an SRID, and its indexes, whose order only SHOW INDEX has. */
+/** Lists a table's virtual columns and those with an SRID, and its indexes, whose order only SHOW INDEX has. */
 const CREATE_LIST_INDEXES = `CREATE PROCEDURE ${LIST_INDEXES}(db ${NAME}, owner ${NAME})
 BEGIN
   DECLARE EXIT HANDLER FOR 1049, 1146 BEGIN END;
-  SELECT column_name AS name FROM information_schema.columns
-  WHERE table_schema = db AND table_name = owner AND srs_id IS NOT NULL;
+  SELECT column_name AS name, extra AS extra FROM information_schema.columns
+  WHERE table_schema = db AND table_name = owner AND ${IS_SPECIAL};
   SET @holdfast_show = CONCAT('SHOW INDEX FROM ', ${quoting('db')}, '.', ${quoting('owner')});
   PREPARE holdfast_show FROM @holdfast_show;
   EXECUTE holdfast_show;

@@ -10,7 +10,7 @@ import { restoreFoundRows } from '../state/found-rows.ts';
 import { mayCallUnlisted, readsWarnings, usesOf, type Plan } from '../state/previous-results.ts';
 import { refusalForZone, settingSteps } from '../transaction/applier-settings.ts';
 import type { Recorder } from '../transaction/recorder.ts';
-import { refusalForSpatial } from '../transaction/spatial-search.ts';
+import { refusalForSearch } from '../transaction/row-search.ts';
 import type { Command } from './command.ts';
 import type { Assignment, Step } from './step.ts';
 
@@ -151,7 +151,7 @@ export class Prelude {
     const knowledge = { catalog, dependencies: this.#dependentTables.known() };
     const latest = { catalog, dependencies: this.#dependentTables.youngerThan(Infinity) };
     const instead =
-      refusalForSpatial({ statement, schema: state.schema, catalog }, latest.dependencies) ??
+      refusalForSearch({ statement, schema: state.schema, catalog }, latest.dependencies) ??
       refusalForZone(statement, state, latest, canWrap);
     return instead === undefined ? settingSteps(statement, state, knowledge, canWrap) : { instead };
   }

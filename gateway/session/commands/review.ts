@@ -140,10 +140,10 @@ export class Review {
         programs.catalog.may(effect, { kind: 'other', names }, recorder.state.schema),
       );
     const addsExpression = mayDefine && definesExpression(hidden);
-    const isSpatial =
-      (kind === 'ddl' || kind === 'other') && this.#changesSpatial(statement, hidden);
+    const affectsSearch =
+      (kind === 'ddl' || kind === 'other') && this.#changesSearch(statement, hidden);
     if (
-      isSpatial ||
+      affectsSearch ||
       needsAnnouncement === true ||
       wrapsProgram ||
       addsExpression ||
@@ -151,19 +151,21 @@ export class Review {
     )
       await announcements.announce();
     // Nothing else keeps the next update from stopping the replicas, so even a slow listing is awaited.
-    if (isSpatial) await dependentTables.read().catch(() => undefined);
+    if (affectsSearch) await dependentTables.read().catch(() => undefined);
   }
 
-  /** Whether DDL may add a SPATIAL index, or change the other indexes of a table that has one. */
-  #changesSpatial(statement: Statement, hidden: HiddenSql): boolean {
+  /** Whether DDL may change whether replicas can find a table's rows. */
+  #changesSearch(statement: Statement, hidden: HiddenSql): boolean {
     const { connector, recorder } = this.#coordinator;
-    const tables = connector.context.dependentTables.youngerThan(Infinity)?.spatial ?? new Map();
+    const tables = connector.context.dependentTables.youngerThan(Infinity)?.needingKey ?? new Map();
     const schema = recorder.state.schema.toString();
     const commands = [statement, hidden].map(({ names }) => ({ names, schema }));
     return [...commands, ...hidden.programs].some(
       (sql) =>
         !sql.names.isDisjointFrom(INDEX_DDL) &&
-        (sql.names.has('spatial') || namesAnyOf(tables, sql)),
+        (sql.names.has('spatial') ||
+          (sql.names.has('stored') && !sql.names.has('primary')) ||
+          namesAnyOf(tables, sql)),
     );
   }
 

@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { ConnectionOptions } from 'mysql2/promise';
 import { type Ended, startCli, untilPrinted } from '../../../harness/cli.ts';
@@ -14,6 +15,13 @@ export const MEMBERS = ['mysql-0', 'mysql-1', 'mysql-2'] as const;
 
 /** The members' way to enforce foreign keys, which is the only one before MySQL 9.6. */
 const STOCK_CONFIG = 'loose_innodb_native_foreign_keys = ON';
+/**
+ * The stock server's cache sizes. A table that is evicted reuses the AUTO_INCREMENT values that failed
+ * inserts had reserved, so servers with other sizes number later rows differently.
+ */
+const SETTINGS = `platforms: [local]
+mysql: { config: { table_definition_cache: 2000, table_open_cache: 4000 } }
+`;
 const SHOWN_LINES = 8;
 const CATCH_UP_SECONDS = 120;
 
@@ -43,7 +51,9 @@ export class Bed implements AsyncDisposable {
   /** @param main the CLI's entry point, to test another checkout */
   static async start(main: string | undefined, log: Bed['log']): Promise<Bed> {
     const directory = temporaryDirectory('holdfast-');
+    writeFileSync(join(directory, 'holdfast.yaml'), SETTINGS);
     const env = {
+      INIT_CWD: directory,
       BACKUP_REPOSITORY: join(directory, 'repository'),
       HOLDFAST_DATABASE_ONLY: 'true',
     };

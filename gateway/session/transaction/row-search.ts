@@ -6,11 +6,11 @@ import { signal, type Command } from '../commands/command.ts';
 const REFUSAL = signal(
   ERRNO.notSupported,
   '42000',
-  'Replicas cannot update or delete rows that they search by a SPATIAL index. Add a primary key to the table',
+  'Replicas could not find the rows, due to a SPATIAL index or a column that depends on time_zone. Add a primary key to the table',
 );
 
 /** Refuses an update or a delete that would stop the replicas' appliers. */
-export function refusalForSpatial(
+export function refusalForSearch(
   scope: Scope,
   dependencies: Dependencies | undefined,
 ): Command | undefined {
