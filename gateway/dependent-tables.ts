@@ -30,13 +30,15 @@ export interface Dependencies {
   readonly tables: TablesByName;
   /** Those of the tables that depend on the time zone. */
   readonly zoned: TablesByName;
-  /** Those that have a SPATIAL index, or that depend on the time zone and have a stored generated column. */
+  /** Those that have a SPATIAL or FULLTEXT index, or that depend on the time zone and have a stored generated column. */
   readonly needingKey: TablesByName;
   /**
    * Those in which replicas may not find a row. Without a key, they search by that index, or for the
    * column's value in the zone of the session that changes the row.
    */
   readonly appendOnly: TablesByName;
+  /** The keyless tables with a FULLTEXT index, in which an update can crash the replicas. */
+  readonly keylessFulltext: TablesByName;
 }
 
 interface Listing extends Dependencies {
@@ -168,7 +170,7 @@ export class DependentTables {
       (row) => Number(row['hasStored']) === 1 && featuresIn(row['definition']).includes('zone'),
     );
     const needingKey = [
-      ...having('hasSpatial', 'search'),
+      ...withIndexes.map((row) => tableOf(row, 'search')),
       ...withStored.map((row) => tableOf(row, 'search')),
     ];
     const appendOnly = withStored
@@ -192,6 +194,7 @@ export class DependentTables {
       zoned: byName(tables.filter(({ feature }) => feature === 'zone')),
       needingKey: byName(needingKey),
       appendOnly: byName(appendOnly),
+      keylessFulltext: byName(having('isKeylessFulltext', 'search')),
       beganAt,
       cacheMs: Math.max(CACHE_MS, (performance.now() - beganAt) * CACHE_FACTOR),
     };

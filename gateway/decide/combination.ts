@@ -108,7 +108,11 @@ export class Combination {
   readonly #preparations = new Map<string, boolean>();
   readonly #numberedTables: Buffer[] = [];
   readonly #overrides = new Set<string>();
-  readonly #targets = { written: new Set<string>(), changed: new Set<string>() };
+  readonly #targets = {
+    written: new Set<string>(),
+    changed: new Set<string>(),
+    updated: new Set<string>(),
+  };
   #all: Statement;
   #setsMode = false;
 
@@ -165,7 +169,7 @@ export class Combination {
     if (!this.hasDefinition) for (const name of overrides) this.#overrides.add(name);
     if (this.#isFull()) return;
     for (const name of names) this.#names.add(name);
-    for (const how of ['written', 'changed'] as const)
+    for (const how of ['written', 'changed', 'updated'] as const)
       for (const name of statement.targets?.[how] ?? []) this.#targets[how].add(name);
     if (!this.hasDefinition) for (const name of statement.routines ?? []) this.#routines.add(name);
     for (const name of variables ?? []) this.#variables.add(name);

@@ -9,12 +9,15 @@ export interface Targets {
   readonly written: ReadonlySet<string>;
   /** Those in which it may update or delete rows. */
   readonly changed: ReadonlySet<string>;
+  /** Those in which it may update rows. MySQL can log a REPLACE as an update. */
+  readonly updated: ReadonlySet<string>;
 }
 
 /** Collects the names between the keyword of each write and its values or conditions. */
 export class TargetFinder implements Targets {
   readonly written = new Set<string>();
   readonly changed = new Set<string>();
+  readonly updated = new Set<string>();
   /** The keyword of the last write, the names since then, and the parentheses that it has open. */
   #verb = '';
   #names: string[] = [];
@@ -42,13 +45,19 @@ export class TargetFinder implements Targets {
     const verb = this.#previous;
     const isFunction = next === '(' && verb !== 'update';
     if (isFunction || BEFORE_OTHER_MEANING.has(this.#beforePrevious)) return;
-    if (this.#beforePrevious === 'key') for (const name of this.#names) this.changed.add(name);
+    if (this.#beforePrevious === 'key')
+      for (const name of this.#names) this.#addChange(name, 'update');
     else [this.#verb, this.#names, this.#depth, this.#isOpen] = [verb, [], 0, true];
   }
 
   #addName(name: string): void {
     this.#names.push(name);
     this.written.add(name);
-    if (CHANGE_VERBS.has(this.#verb)) this.changed.add(name);
+    if (CHANGE_VERBS.has(this.#verb)) this.#addChange(name, this.#verb);
+  }
+
+  #addChange(name: string, verb: string): void {
+    this.changed.add(name);
+    if (verb !== 'delete') this.updated.add(name);
   }
 }

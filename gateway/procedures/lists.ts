@@ -79,8 +79,14 @@ BEGIN
   ) AS parts (db, name, body, stamp, txt, is_unsigned, is_stored, is_key)
   WHERE db IS NOT NULL GROUP BY db, name HAVING COUNT(body) > 0;
   SELECT table_schema AS 'schema', table_name AS name, MAX(index_type = 'FULLTEXT') AS hasFulltext,
-    MAX(index_type = 'SPATIAL') AS hasSpatial, MAX(index_name = 'PRIMARY') AS hasKey
-  FROM information_schema.statistics GROUP BY table_schema, table_name HAVING hasFulltext OR hasSpatial;
+    MAX(index_type = 'SPATIAL') AS hasSpatial, MAX(is_primary) AS hasKey,
+    MAX(index_type = 'FULLTEXT') AND NOT MAX(is_key) AS isKeylessFulltext
+  FROM (
+    SELECT table_schema AS table_schema, table_name AS table_name, MAX(index_type) AS index_type,
+      index_name = 'PRIMARY' AS is_primary,
+      MAX(non_unique OR nullable = 'YES' OR column_name IS NULL) = 0 AS is_key
+    FROM information_schema.statistics GROUP BY table_schema, table_name, index_name
+  ) AS all_indexes GROUP BY table_schema, table_name HAVING hasFulltext OR hasSpatial;
 END`;
 
 const NAME = 'VARCHAR(64) CHARSET utf8mb3 COLLATE utf8mb3_bin';

@@ -164,7 +164,7 @@ export class Review {
       (sql) =>
         !sql.names.isDisjointFrom(INDEX_DDL) &&
         (sql.names.has('spatial') ||
-          (sql.names.has('stored') && !sql.names.has('primary')) ||
+          ((sql.names.has('stored') || sql.names.has('fulltext')) && !sql.names.has('primary')) ||
           namesAnyOf(tables, sql)),
     );
   }
