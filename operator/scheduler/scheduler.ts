@@ -15,6 +15,7 @@ import { planFor, type Restoration } from './plan.ts';
 import {
   deleteRecords,
   endHold,
+  hasStarted,
   isHeld,
   limitLockWaits,
   readEvents,
@@ -187,7 +188,7 @@ class EventKeeper {
     await this.#restoreAll(session, early);
     if (this.releases.size > 0 && this.#mayWrite) await this.#release(session);
     const mayStart = !isRunning && !this.#isHeld && setting !== 'DISABLED';
-    if (mayStart && this.#mayWrite) await startScheduler(session);
+    if (mayStart && this.#mayWrite) await startAndWait(session);
     await this.#restoreAll(
       session,
       restore.filter((one) => !early.includes(one)),
@@ -322,6 +323,13 @@ class EventKeeper {
       `Scheduled events may not run: ${printable(error.message, 400)}`,
     );
   }
+}
+
+/** The scheduler's thread would discard a one-time event that is enabled again during its start. */
+async function startAndWait(session: AdminSession): Promise<void> {
+  await startScheduler(session);
+  const wait = { what: 'Starting the event scheduler', timeoutMs: 10_000, everyMs: 10 };
+  await until({ ...wait, failOnError: true }, () => hasStarted(session));
 }
 
 const versionOf = (event: ScheduledEvent): string => `${keyOf(event)} ${event.alteredAt}`;

@@ -1,4 +1,3 @@
-import { until } from '../../common/async/wait.ts';
 import { EVENT_HOLD_TABLE, OPERATOR_DATABASE } from '../../common/names.ts';
 import { quoted } from '../../common/sql/quote.ts';
 import { errnoOf, type AdminSession } from '../mysql/session.ts';
@@ -71,20 +70,15 @@ const HAS_STARTED = `SELECT 1 FROM DUAL WHERE @@global.event_scheduler <> 'ON' O
   SELECT 1 FROM performance_schema.threads WHERE NAME = 'thread/sql/event_scheduler'
     AND PROCESSLIST_STATE IN ('Waiting on empty queue', 'Waiting for next activation'))`;
 
-/**
- * Starts the scheduler, unless the member has become read-only or offline in the meantime. Waits for
- * its thread, which would otherwise discard a one-time event that is enabled again right afterward.
- */
+export const hasStarted = async (session: AdminSession): Promise<boolean> =>
+  (await session.query(HAS_STARTED, DEADLINE_MS)).length > 0;
+
+/** Starts the scheduler, unless the member has become read-only or offline in the meantime. */
 export async function startScheduler(session: AdminSession): Promise<void> {
   await session.query(
     `SET GLOBAL event_scheduler =
     IF(@@global.read_only OR @@global.offline_mode, 'OFF', 'ON')`,
     DEADLINE_MS,
-  );
-  const wait = { what: 'Starting the event scheduler', timeoutMs: DEADLINE_MS, everyMs: 10 };
-  await until(
-    { ...wait, failOnError: true },
-    async () => (await session.query(HAS_STARTED, DEADLINE_MS))[0],
   );
 }
 
