@@ -10,6 +10,7 @@ import { Archive } from './binlogs/archive.ts';
 import { Follower } from './binlogs/follow.ts';
 import { type BackupEventCode, type Part, PART_EVENTS } from './events.ts';
 import { type CopyOptions, makeCopy } from './full/copy.ts';
+import { Retries } from './full/retries.ts';
 import type { Access } from './members/members.ts';
 import {
   type Copy,
@@ -38,9 +39,6 @@ const DAY_MS = 24 * 3600 * 1000;
 /** The interval between full backups. */
 const COPY_EVERY_MS = DAY_MS;
 const CHECKED_IN_DAYS = 7;
-/** The delay before retrying a failed full backup. It doubles up to `COPY_AGAIN_MOST_MS`. */
-const COPY_AGAIN_MS = 10_000;
-const COPY_AGAIN_MOST_MS = 10 * 60 * 1000;
 const EVENTS_KEPT = 20;
 const OPEN_GAP =
   'New transactions cannot be restored until the next full backup is verified. It starts ' +
@@ -71,6 +69,7 @@ export class Archiver {
   readonly #uploader: Uploader;
   readonly #space: SpaceMonitor;
   readonly #reclaimer: Reclaimer;
+  readonly #retries: Retries;
   readonly #over = new AbortController();
   readonly #problems = new Map<Part, string>();
   #events: BackupView['events'] = [];
@@ -86,8 +85,6 @@ export class Archiver {
   #isToCheck = false;
   /** When an integrity check first found the repository corrupt (Unix time in ms), or 0. */
   #damagedAt = 0;
-  #nextCopyAt = 0;
-  #copyAgainMs = COPY_AGAIN_MS;
 
   constructor(options: ArchiverOptions) {
     const { members, access, directory } = options;
@@ -96,6 +93,7 @@ export class Archiver {
     const archive = Archive.open(join(directory, 'archive'), mysqld.version);
     const say = (code: BackupEventCode, text: string): void => this.#say(code, text);
     this.#archive = archive;
+    this.#retries = new Retries(directory);
     const uploader = new Uploader({
       ...options,
       archive,
@@ -114,6 +112,7 @@ export class Archiver {
     // Remove the files left by a process that was killed during a full backup.
     const left = rm(this.#copyDirectory, { recursive: true, force: true });
     this.#cleared = left.catch(() => undefined);
+    this.#settle('copy', this.#retries.killedProblem);
     this.#running = Promise.all([
       this.#repeat(POLL_MS, () => this.#look()),
       this.#repeat(this.#options.uploadMs, () => this.upload()),
@@ -187,7 +186,7 @@ export class Archiver {
   }
 
   #say(code: BackupEventCode, text: string): void {
-    if (code === 'BINLOG_ARCHIVE_GAP') this.#nextCopyAt = 0;
+    if (code === 'BINLOG_ARCHIVE_GAP') this.#retries.hurry();
     this.#events = [...this.#events, { at: new Date().toISOString(), code, text }].slice(
       -EVENTS_KEPT,
     );
@@ -195,7 +194,8 @@ export class Archiver {
   }
 
   #noteFork(previous: string): void {
-    [this.#nextCopyAt, this.#unlisted] = [0, undefined];
+    this.#retries.hurry();
+    this.#unlisted = undefined;
     this.#say(
       'BACKUP_FORKED',
       `another installation has continued or removed the backups of the cluster ${previous}; ` +
@@ -231,7 +231,7 @@ export class Archiver {
   async #look(): Promise<void> {
     const { problem } = this.#uploader;
     // Uploads have recovered. A full backup may have failed for the same reason, so retry it now.
-    if (problem === undefined && this.#problems.has('upload')) this.#nextCopyAt = 0;
+    if (problem === undefined && this.#problems.has('upload')) this.#retries.hurry();
     this.#settle('upload', problem);
     this.#settle('prune', this.#uploader.pruneProblem);
     try {
@@ -267,7 +267,7 @@ export class Archiver {
     const last = copies.at(-1);
     const section = sections.at(-1);
     if (this.#archive.isRecovering || this.#uploader.isWaiting) return;
-    if (section === undefined || !this.#follower.isWhole || Date.now() < this.#nextCopyAt) return;
+    if (section === undefined || !this.#follower.isWhole || !this.#retries.isDue) return;
     const isOfSection = last !== undefined && !needsCopy(this.#archive.catalog);
     // Use the absolute age, because an incorrect clock may have dated the last backup in the
     // future.
@@ -375,7 +375,6 @@ export class Archiver {
   #complete(copy: Copy): string {
     this.#isToCheck = true;
     this.#upkeep = 'pruning the repository';
-    this.#copyAgainMs = COPY_AGAIN_MS;
     [this.#copyFailure, this.#unlisted] = [undefined, undefined];
     this.#settle('copy', undefined);
     const which = `${timeText(copy.takenAt)} (${(copy.bytes / 1e6).toFixed(0)} MB)`;
@@ -388,11 +387,10 @@ export class Archiver {
     try {
       this.#work = 'starting a full backup';
       const { signal } = this.#over;
-      return this.#complete(await this.#uploader.withoutPrune(() => this.#makeCopy(), signal));
+      const copy = (): Promise<Copy> => this.#uploader.withoutPrune(() => this.#makeCopy(), signal);
+      return this.#complete(await this.#retries.attempt(copy));
     } catch (error) {
       this.#copyFailure = error;
-      this.#nextCopyAt = Date.now() + this.#copyAgainMs;
-      this.#copyAgainMs = Math.min(this.#copyAgainMs * 2, COPY_AGAIN_MOST_MS);
       if (!this.#over.signal.aborted) this.#settle('copy', (error as Error).message);
       throw error;
     }

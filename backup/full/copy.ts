@@ -13,6 +13,7 @@ import type { Repository } from '../repository/repository.ts';
 import type { ReplaySettings } from '../restore/replay-settings.ts';
 import { executedOn } from '../restore/replay.ts';
 import { cloneAnyReplica, type CloneOptions } from './clone.ts';
+import { guardMemory } from './memory-guard.ts';
 import { verifyBackup } from './verify.ts';
 
 const POLL_MS = 500;
@@ -36,6 +37,7 @@ export async function makeCopy(options: CopyOptions): Promise<Copy> {
   const full = new AbortController();
   const signal = AbortSignal.any([options.signal, full.signal]);
   const guard = setInterval(() => guardDiskSpace(dirname(directory), full), POLL_MS);
+  using _memory = guardMemory(full);
   try {
     await clear(directory);
     return await copyAndVerify({ ...options, signal });

@@ -5,7 +5,7 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../harness/directory.ts';
-import { memberStateIn, readMemberState } from './member-state.ts';
+import { memberStateIn, oomProblemOf, readMemberState } from './member-state.ts';
 
 test(
   "reads a mysqld's phase from its log, and its file I/O from /proc",
@@ -39,3 +39,13 @@ test(
     assert.deepEqual(read(), { problem: 'has damaged data' });
   },
 );
+
+test('an OOM kill is the problem of a pod until the container is ready again', () => {
+  const container = { name: 'mysql', image: '', imageID: '', restartCount: 1, ready: false };
+  const after = (reason: string) => ({
+    ...container,
+    lastState: { terminated: { exitCode: 137, reason } },
+  });
+  assert.match(oomProblemOf([after('OOMKilled')]).problem ?? '', /container mysql was OOM-killed/);
+  assert.deepEqual(oomProblemOf([{ ...after('OOMKilled'), ready: true }, after('Error')]), {});
+});

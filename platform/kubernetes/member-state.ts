@@ -1,3 +1,4 @@
+import type { V1ContainerStatus } from '@kubernetes/client-node';
 import type { ProcessStatus } from '../status/process.ts';
 import { findScript, SERVERS } from './processes.ts';
 
@@ -40,5 +41,19 @@ export function memberStateIn(output: string): Pick<ProcessStatus, 'problem' | '
   return {
     ...(problem !== '' && { problem }),
     ...(hasProgress && { progress: { phase, ioBytes: Number(bytes) } }),
+  };
+}
+
+/** Reports a container that is down after an OOM kill. With cgroup v2, no script in it survives one. */
+export function oomProblemOf(
+  containers: readonly V1ContainerStatus[] = [],
+): Pick<ProcessStatus, 'problem'> {
+  const killed = containers.find(
+    ({ ready, state, lastState }) =>
+      !ready && (state?.terminated ?? lastState?.terminated)?.reason === 'OOMKilled',
+  );
+  if (killed === undefined) return {};
+  return {
+    problem: `ran out of memory: its container ${killed.name} was OOM-killed. holdfast doctor names the setting to raise.`,
   };
 }

@@ -34,7 +34,7 @@ import {
 } from './in-pods.ts';
 import { loginStore, recordStore } from './installation/stores.ts';
 import { logs } from './logs.ts';
-import { memberStateIn, readMemberState } from './member-state.ts';
+import { memberStateIn, oomProblemOf, readMemberState } from './member-state.ts';
 import { componentOf, podsOf, stateOf, type Pod } from './objects.ts';
 import { placementWarnings } from './placement.ts';
 import { READ_INFO, withRedisInfo } from './redis-status.ts';
@@ -268,6 +268,7 @@ function rowOf(pod: Pod, operator: OperatorView | null, leader: string): readonl
       health: responds ? 'ok' : 'silent',
       restarts: restarts.reduce((sum, count) => sum + count, 0),
       lagSeconds: isBehind ? (member.lagSeconds ?? null) : null,
+      ...oomProblemOf(pod.status.containerStatuses),
       ...impaired,
     },
   ];

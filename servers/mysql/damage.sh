@@ -191,8 +191,9 @@ review_failure() {
   # The diagnosis starts dozens of processes, which would delay the restart after a single crash.
   [ -n "$repair$damage" ] || [ "$1" -ge $failures_needed ] || return 0
   outside=$(outside_cause)
+  # With cgroup v2, the OOM killer ends this script too. The status then takes the cause from the pod.
   [ "$2" -ne 137 ] || [ -n "$damage$outside" ] ||
-    outside='It was killed with SIGKILL: check its memory limit.'
+    outside='It was killed with SIGKILL, by another process or for lack of memory.'
   if [ -n "$repair" ]; then
     :
   elif [ -n "$damage" ] && [ -z "$outside" ]; then
