@@ -32,7 +32,8 @@ slowTest(
   async (t) => {
     const run = (...args: string[]): string => kubectl(['-n', NAMESPACE, ...args]).out;
     const edge = { service: 'LoadBalancer', serviceAnnotations: { 'example.com/internal': true } };
-    const files = manifestsOf(settingsFrom([{ namespace: NAMESPACE, edge }]));
+    const api = { auth: 'all', tokensSecret: 'tokens' };
+    const files = manifestsOf(settingsFrom([{ namespace: NAMESPACE, edge, api }]));
     const of = (file: string): readonly unknown[] => files[`${file}.yaml`] ?? assert.fail(file);
     kubectl(
       ['apply', '-f', '-'],

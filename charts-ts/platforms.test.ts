@@ -66,9 +66,26 @@ test('all pods get the node selector, the tolerations and the pull secrets', () 
     });
     assert.deepEqual(
       tolerations.filter(({ key }) => key?.startsWith('node.kubernetes.io/') !== true),
-      [{ key: 'team', value: '7' }, ...(isMember ? [{ key: 'database', operator: 'Exists' }] : [])],
+      [
+        { key: 'team', value: '7' },
+        ...(isMember || name === 'backup' ? [{ key: 'database', operator: 'Exists' }] : []),
+      ],
     );
   }
+});
+
+test("the members and the backup pod share a CPU architecture, by affinity or by the members' selector", () => {
+  const placed = (settings: object) =>
+    [...podsOf(settings)].flatMap(([name, { affinity, nodeSelector }]) => {
+      const [term] = affinity?.podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+      const rule = term?.topologyKey ?? nodeSelector?.['kubernetes.io/arch'];
+      return rule === undefined ? [] : [`${name} ${rule}`];
+    });
+  assert.deepEqual(placed({}), ['mysql kubernetes.io/arch', 'backup kubernetes.io/arch']);
+  assert.deepEqual(placed({ 'scheduling.mysql.nodeSelector': 'kubernetes.io/arch=arm64' }), [
+    'mysql arm64',
+    'backup arm64',
+  ]);
 });
 
 test('topology spread constraints never block a Redis pod from being scheduled, because two Redis volumes may be on the same node', () => {

@@ -17,7 +17,7 @@ const POOL = { 'holdfast/test-pool': 'scheduling' };
 
 /**
  * Builds a Kubernetes Node object. Nodes in zone `a` get far more capacity, so that the scheduler
- * would favor that zone if the pods had no spread constraints.
+ * would favor that zone if the pods had no spread constraints. Zone `arm` has another architecture.
  */
 function nodeOf(zone: string, index: number): object {
   const name = `${zone || 'none'}-${index}.holdfast-test`;
@@ -25,6 +25,7 @@ function nodeOf(zone: string, index: number): object {
   const labels = {
     ...POOL,
     'kubernetes.io/hostname': name,
+    'kubernetes.io/arch': zone === 'arm' ? 'arm64' : 'amd64',
     ...(zone !== '' && { 'topology.kubernetes.io/zone': zone }),
   };
   return {
@@ -98,6 +99,7 @@ const CASES = [
   ['one zone', ['a', 'a', 'a'], 'preferred', 'a a a'],
   ['two zones', ['a', 'a', 'a', 'b'], 'preferred', 'a a b'],
   ['three zones', ['a', 'a', 'a', 'b', 'c'], 'preferred', 'a b c'],
+  ['two architectures', ['a', 'a', 'a', 'arm'], 'preferred', 'a a a'],
   ['three zones', ['a', 'a', 'a', 'b', 'c'], 'required', 'a b c'],
   ['two zones', ['a', 'a', 'a', 'b'], 'required', 'a b pending'],
   ['no zones', ['', '', ''], 'required', 'pending pending pending'],

@@ -6,6 +6,7 @@ import type {
   V1WeightedPodAffinityTerm,
 } from '@kubernetes/client-node';
 import {
+  ARCHITECTURE_LABEL,
   COUNTS,
   EDGE_NODE_LABEL,
   LABELS,
@@ -13,6 +14,7 @@ import {
   ZONE_LABEL,
   type Workload,
 } from '../common/deployment/kubernetes.ts';
+import { isOpenToNodes } from '../config/sections/api.ts';
 import type { Settings } from '../config/settings.ts';
 import { selectorOf } from './objects.ts';
 
@@ -22,6 +24,9 @@ const NODE = 'kubernetes.io/hostname';
 
 /** The stateless workloads. Their old and new pods can overlap during a rollout. */
 const DEPLOYMENTS: readonly Workload[] = ['web', 'edge', 'operator', 'maintenance'];
+
+/** The workloads that have a single pod, so there is nothing to spread. */
+const SINGLE: readonly Workload[] = ['backup', 'maintenance'];
 
 /**
  * Whether the workload is pinned to the edge nodes. Each node that exposes the NodePort needs its
@@ -95,21 +100,33 @@ export const ON_EDGE_NODES: V1Affinity = {
 };
 
 /**
+ * Keeps the pods that run CLONE on one CPU architecture, that of the first member to be scheduled.
+ * CLONE refuses a donor with another one (error 3866).
+ */
+function oneArchitecture(settings: Settings, workload: Workload): Pick<V1Affinity, 'podAffinity'> {
+  const isSelected = nodesFor(settings, workload).nodeSelector?.[ARCHITECTURE_LABEL] !== undefined;
+  if (isSelected || (workload !== 'mysql' && workload !== 'backup')) return {};
+  const labelSelector = { matchLabels: selectorOf('mysql') };
+  const term = { topologyKey: ARCHITECTURE_LABEL, labelSelector };
+  return { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
+}
+
+/**
  * Adds pod anti-affinity, because a preferred topology spread alone does not keep pods apart. When
  * the scheduler scores a node, the spread is worth 200 points, which free resources and cached
  * images (up to 300) can outweigh. Anti-affinity adds another 200 in favor of spreading.
  * Deployments get no anti-affinity, because during a rollout their new pods would also avoid the
  * pods being replaced.
  */
-function affinityOf(settings: Settings, workload: Workload): Pick<V1PodSpec, 'affinity'> {
-  if (isOnEdgeNodes(settings, workload)) return { affinity: ON_EDGE_NODES };
-  if (DEPLOYMENTS.includes(workload)) return {};
+function affinityOf(settings: Settings, workload: Workload): Omit<V1Affinity, 'podAffinity'> {
+  if (isOnEdgeNodes(settings, workload)) return ON_EDGE_NODES;
+  if (DEPLOYMENTS.includes(workload) || SINGLE.includes(workload)) return {};
   const preferredDuringSchedulingIgnoredDuringExecution = [
     ...(workload === 'gateway' ? AWAY_FROM_MEMBERS : []),
     ...(workload === 'redis' ? [awayFrom(selectorOf(workload), NODE)] : []),
     awayFrom(selectorOf(workload), ZONE_LABEL),
   ];
-  return { affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution } } };
+  return { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution } };
 }
 
 /**
@@ -129,6 +146,21 @@ export const priorityOf = (settings: Settings, workload: Workload): string =>
   `${settings.namespace}-${workload === 'mysql' || workload === 'operator' ? 'data' : 'service'}`;
 
 /**
+ * What a workload adds to the rules for all pods. The backup pod needs the members' architecture,
+ * which only their nodes may have. It does not take the rest of their selector, which could exclude
+ * the node of its volume.
+ */
+function furtherRules(
+  { scheduling: { mysql } }: Settings,
+  workload: Workload,
+): Settings['scheduling']['mysql'] {
+  if (workload === 'mysql') return mysql;
+  if (workload !== 'backup') return { nodeSelector: {}, tolerations: [] };
+  const shared = Object.entries(mysql.nodeSelector).filter(([key]) => key === ARCHITECTURE_LABEL);
+  return { nodeSelector: Object.fromEntries(shared), tolerations: mysql.tolerations };
+}
+
+/**
  * The configured node selector, tolerations and priority class of a workload's pods.
  * @param own tolerations to list first, because Kubernetes uses the first one that matches a taint
  */
@@ -138,13 +170,13 @@ export function nodesFor(
   own: readonly V1Toleration[] = [],
 ): Pick<V1PodSpec, 'nodeSelector' | 'tolerations' | 'priorityClassName'> {
   const { scheduling, create } = settings;
-  const more = workload === 'mysql' ? scheduling.mysql : { nodeSelector: {}, tolerations: [] };
-  // The NodePort accepts connections only on nodes that run nginx.
-  const isOpenToNodes = isOnEdgeNodes(settings, workload) && settings.api.auth === 'none';
+  const more = furtherRules(settings, workload);
+  // The NodePort and the virtual IP accept connections only on nodes that run nginx.
+  const isPrivate = workload === 'edge' && isOpenToNodes(settings);
   const nodeSelector = {
     ...scheduling.nodeSelector,
     ...more.nodeSelector,
-    ...(isOpenToNodes && { [PRIVATE_NODE_LABEL.key]: PRIVATE_NODE_LABEL.value }),
+    ...(isPrivate && { [PRIVATE_NODE_LABEL.key]: PRIVATE_NODE_LABEL.value }),
   };
   const tolerations = [...own, ...scheduling.tolerations, ...more.tolerations];
   const priorityClassName =
@@ -162,11 +194,10 @@ export function placementOf(
   workload: Workload,
 ): ReturnType<typeof nodesFor> & Pick<V1PodSpec, 'affinity' | 'topologySpreadConstraints'> {
   const nodes = nodesFor(settings, workload, DEPLOYMENTS.includes(workload) ? LEAVE_SOON : []);
-  // These workloads have a single pod, so there is nothing to spread.
-  if (workload === 'backup' || workload === 'maintenance') return nodes;
+  const affinity = { ...oneArchitecture(settings, workload), ...affinityOf(settings, workload) };
   return {
     ...nodes,
-    ...affinityOf(settings, workload),
-    topologySpreadConstraints: spread(settings, workload),
+    ...(Object.keys(affinity).length > 0 && { affinity }),
+    ...(!SINGLE.includes(workload) && { topologySpreadConstraints: spread(settings, workload) }),
   };
 }

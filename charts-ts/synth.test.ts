@@ -202,10 +202,16 @@ test('every object is in the configured namespace or, if cluster-scoped, named a
   assert.doesNotMatch(JSON.stringify(elsewhere), /holdfast\.svc/);
 });
 
-test('with a LoadBalancer Service, nginx pods have no node affinity', () => {
+test('without a NodePort, nginx pods run on any node', () => {
   assert.ok(podOf(workloads().get('edge')).affinity?.nodeAffinity !== undefined);
-  const balanced = workloads(setting('edge.service', 'LoadBalancer'));
-  assert.equal(podOf(balanced.get('edge')).affinity, undefined);
+  const tokens = { api: { auth: 'all', tokensSecret: 'tokens' } };
+  for (const layer of [
+    { 'edge.service': 'ClusterIP' },
+    { 'edge.service': 'LoadBalancer', ...tokens },
+  ]) {
+    const { affinity, nodeSelector } = podOf(workloads(settingsFrom([layer])).get('edge'));
+    assert.deepEqual([affinity, nodeSelector], [undefined, undefined]);
+  }
 });
 
 test('if a setting would change an immutable StatefulSet field, the error names that setting', () => {

@@ -154,8 +154,9 @@ const edge = section({
     variable: 'EDGE_CACHE_SECONDS',
   }),
   replicas: COUNT_SETTINGS.edge,
-  service: choice('NodePort', ['NodePort', 'LoadBalancer'], {
-    description: 'Type of the Service for clients.',
+  service: choice('NodePort', ['NodePort', 'LoadBalancer', 'ClusterIP'], {
+    description:
+      'Type of the Service for clients. `LoadBalancer` needs `api.auth`, and so does `NodePort` except on kind.',
     ...kubernetes,
   }),
   serviceAnnotations: stringMap('annotations', 'Annotations of that Service.'),

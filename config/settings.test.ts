@@ -47,7 +47,7 @@ test('reports every invalid value with its path', () => {
     [
       'namespace: "Hold_Fast" is not valid: expected a DNS label of at most 42 characters',
       'edge.cacheSeconds: -1 is not valid: expected an integer from 0 to 3600',
-      'edge.service: "Ingress" is not valid: expected one of NodePort, LoadBalancer',
+      'edge.service: "Ingress" is not valid: expected one of NodePort, LoadBalancer, ClusterIP',
       'edge.nodeport: unknown setting; did you mean edge.nodePort?',
       'images.mysql: "mysql" is not valid: expected an image with a tag or digest',
       'mysql.storage.size: "2 GB" is not valid: expected a Kubernetes quantity such as 2Gi',

@@ -1,4 +1,6 @@
-import type { V1Container, V1PodSpec } from '@kubernetes/client-node';
+import type { V1Container, V1EnvVar, V1PodSpec } from '@kubernetes/client-node';
+import { WEB_READY_SERVICE, WORKLOADS, serviceHost } from '../../common/deployment/kubernetes.ts';
+import { isOpenToNodes } from '../../config/sections/api.ts';
 import type { Settings } from '../../config/settings.ts';
 import { variable } from '../pods.ts';
 
@@ -6,6 +8,19 @@ const MOUNT = { name: 'tokens', mountPath: '/etc/holdfast-tokens', readOnly: tru
 
 /** Turns a class type of the Kubernetes client into a plain object type. */
 export type Plain<T> = Pick<T, keyof T>;
+
+/** Turns on the check for DNS rebinding where the API may be open on a developer's own machine. */
+export function rebindingVariables(settings: Settings): V1EnvVar[] {
+  if (!isOpenToNodes(settings)) return [];
+  const hosts = [WORKLOADS.edge, WORKLOADS.web, WEB_READY_SERVICE].map((name) =>
+    serviceHost(name, settings.namespace, settings.cluster.domain),
+  );
+  const { corsOrigins } = settings.api;
+  return [
+    variable('API_SERVICE_HOSTS', hosts.join()),
+    ...(corsOrigins === '' ? [] : [variable('API_CORS_ORIGINS', corsOrigins)]),
+  ];
+}
 
 /** Adds the token file to a web pod, if the API needs tokens. */
 export function withTokens({ api }: Settings, pod: Plain<V1PodSpec>): V1PodSpec {

@@ -131,7 +131,7 @@ const podOf = (settings: Settings): V1PodSpec => ({
   volumes: [settingsVolume('edge'), scratch('run', '1Gi'), scratch('nothing', '1Mi')],
 });
 
-/** The nginx Deployment, and the Service for clients outside the cluster. */
+/** The nginx Deployment, and the Service for clients. */
 export function edge(settings: Settings): readonly Manifest[] {
   const { replicas, service: type, nodePort, serviceAnnotations: annotations } = settings.edge;
   const port: V1ServicePort = {
@@ -146,7 +146,7 @@ export function edge(settings: Settings): readonly Manifest[] {
       selector: { [LABELS.inService]: 'yes' },
       annotations,
       type,
-      externalTrafficPolicy: 'Local',
+      ...(type !== 'ClusterIP' && { externalTrafficPolicy: 'Local' }),
     }),
     disruptionBudget('edge'),
     // A rollout starts all new pods first, so that no node is left without an nginx pod.

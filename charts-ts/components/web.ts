@@ -36,7 +36,7 @@ import {
   variable,
 } from '../pods.ts';
 import { shardVariables } from '../shards.ts';
-import { withTokens } from './access.ts';
+import { rebindingVariables, withTokens } from './access.ts';
 
 /** The UID of the image's non-root user. */
 const USER = 1000;
@@ -96,6 +96,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   secretVariable('REDIS_PASSWORD', SECRET.redisService),
   secretVariable('COOKIE_SECRET', SECRET.cookie),
   ...shardVariables(settings, 'service'),
+  ...rebindingVariables(settings),
 ];
 
 const containerOf = (settings: Settings): V1Container => ({

@@ -114,6 +114,13 @@ spec:
         holdfast/in-service: yes
     spec:
       affinity:
+        podAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: mysql
+                  app.kubernetes.io/name: holdfast
+              topologyKey: kubernetes.io/arch
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
             - podAffinityTerm:

@@ -155,6 +155,8 @@ spec:
                 secretKeyRef:
                   key: cookie
                   name: holdfast-passwords
+            - name: API_SERVICE_HOSTS
+              value: edge.holdfast.svc.cluster.local,web.holdfast.svc.cluster.local,web-ready.holdfast.svc.cluster.local
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
           lifecycle:

@@ -72,7 +72,8 @@ backup: { repository: 's3:https://backups.example.com/shop' }
     );
     const command = ['synth', '--settings', file, '--set', 'images.holdfast=shop:2', '--out', out];
     await succeed(command, {}, main);
-    await succeed(command, {});
+    // The changelog's upgrade step for a load balancer.
+    await succeed([...command, '--set', 'api.auth=all', '--set', 'api.tokensSecret=tokens'], {});
     const manifests = manifestsIn(out);
     for (const expected of [
       'namespace: shop',

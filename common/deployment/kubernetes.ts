@@ -252,6 +252,9 @@ export const PRIVATE_NODE_LABEL = { key: 'holdfast/private', value: 'yes' } as c
 /** The label with the zone of a node. */
 export const ZONE_LABEL = 'topology.kubernetes.io/zone';
 
+/** The label with a node's CPU architecture, such as `amd64`. */
+export const ARCHITECTURE_LABEL = 'kubernetes.io/arch';
+
 /** The default cluster domain. Names that include it resolve in a single DNS lookup. */
 export const CLUSTER_DOMAIN = 'cluster.local';
 

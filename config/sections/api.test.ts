@@ -25,12 +25,13 @@ test('rejects a configuration that sets only one of api.auth and api.tokensSecre
   assert.throws(() => settingsFrom([{ 'api.tokensSecret': 'a' }]), /the API would stay open/);
 });
 
-test('warns if a load balancer exposes the API without tokens or without HTTPS', () => {
+test('a load balancer is refused without tokens, and gets a warning without HTTPS', () => {
   const warned = (...layers: object[]) => exposureWarnings(settingsFrom(layers)).join();
   const published = { 'edge.service': 'LoadBalancer' };
   const tokens = { api: { auth: 'writes', tokensSecret: 'a' } };
   assert.equal(warned(), '');
-  assert.match(warned(published), /the API is open/);
+  assert.throws(() => warned(published), /edge\.service.* set api\.auth .* or use ClusterIP/);
+  assert.doesNotThrow(() => settingsFrom([published, { databaseOnly: true }]));
   assert.match(warned(published, tokens), /without HTTPS/);
   assert.equal(warned(published, tokens, { 'edge.tls.secret': 'b' }), '');
 });

@@ -65,27 +65,37 @@ export const api = section({
 /** The settings that this section's functions read. */
 interface Settings {
   readonly api: Static<typeof api>;
-  readonly edge: { readonly service: string; readonly tls: { readonly secret: string } };
+  readonly databaseOnly: boolean;
+  readonly edge: {
+    readonly service: string;
+    readonly tls: { readonly secret: string };
+    readonly virtualIp: { readonly enabled: boolean };
+  };
 }
 
-export function* apiViolations({ api: given }: Settings, platform: Platform): Generator<Violation> {
+export function* apiViolations(settings: Settings, platform: Platform): Generator<Violation> {
+  const { api: given, databaseOnly, edge } = settings;
   const name = platform === 'local' ? 'tokensFile' : 'tokensSecret';
   if (given.auth !== 'none' && given[name] === '')
     yield ['api.auth', `"${given.auth}" needs tokens: set api.${name}`];
   if (given.auth === 'none' && given[name] !== '')
     yield [`api.${name}`, 'the API would stay open: set api.auth to writes or all, or unset this'];
+  const isPublished = platform === 'kubernetes' && !databaseOnly && edge.service === 'LoadBalancer';
+  if (given.auth === 'none' && isPublished)
+    yield [
+      'edge.service',
+      'anyone who reaches the load balancer could read and delete every row: set api.auth (see docs/guides/access-control.md), or use ClusterIP',
+    ];
 }
 
+/** Whether the API needs no token although the nodes publish it, which suits only kind's nodes. */
+export const isOpenToNodes = ({ api: { auth }, edge }: Settings): boolean =>
+  auth === 'none' && (edge.service === 'NodePort' || edge.virtualIp.enabled);
+
 /** Returns the warnings that `holdfast synth` prints for an insecurely exposed API. */
-export function exposureWarnings({ api: { auth }, edge }: Settings): readonly string[] {
-  if (edge.service !== 'LoadBalancer') return [];
-  if (auth === 'none')
-    return [
-      'edge.service is LoadBalancer and the API is open: anyone who reaches the load balancer can change and delete every row. Set api.auth: see docs/guides/access-control.md.',
-    ];
-  return edge.tls.secret === ''
+export const exposureWarnings = ({ edge }: Settings): readonly string[] =>
+  edge.service === 'LoadBalancer' && edge.tls.secret === ''
     ? [
         'edge.service is LoadBalancer without HTTPS: tokens travel in plaintext unless the load balancer terminates TLS. Set edge.tls.secret: see docs/guides/https.md.',
       ]
     : [];
-}

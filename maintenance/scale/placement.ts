@@ -36,8 +36,8 @@ export function whyNotEdges(
       : 'Add and label more nodes';
   return (
     `edge=${count} needs ${count} schedulable nodes with the label ${label}, and the cluster ` +
-    `has ${labeled}: behind a NodePort, each nginx serves its own node. ${remedy}, or set ` +
-    'edge.service to LoadBalancer.'
+    `has ${labeled}: behind a NodePort, each nginx serves its own node. ${remedy}, or choose ` +
+    'another edge.service.'
   );
 }
 

@@ -26,6 +26,7 @@ async function serve(t: TestContext, given: Partial<Parameters<typeof createAcce
     auth: 'none',
     tokensFile: '',
     corsOrigins: [],
+    serviceHosts: [],
     host: '127.0.0.1',
     cookieSecret: 'secret',
   } as const;
@@ -99,6 +100,15 @@ for (const method of ['GET', 'DELETE'])
     ])
       assert.equal(await statusAt(host), 403, host);
   });
+
+test("an open API on kind also accepts its Service's names, but no other name in the namespace's domain", async (t) => {
+  const send = await serve(t, { host: '::', serviceHosts: ['edge.shop.svc.cluster.local'] });
+  const statusAt = async (host: string) => (await send('GET', { host })).status;
+  for (const host of ['localhost:8000', 'edge', 'edge.shop.svc:80', 'edge.shop.svc.cluster.local.'])
+    assert.equal(await statusAt(host), 200, host);
+  for (const host of ['site.test:8000', 'site.shop', 'edge.test', 'edge.shop.test'])
+    assert.equal(await statusAt(host), 403, host);
+});
 
 test('with `auth: writes`, a foreign Host may write with a token, but not read', async (t) => {
   const send = await serve(t, { auth: 'writes' });

@@ -20,7 +20,13 @@ export const ACCESS_SETTINGS = {
     variable: 'API_CORS_ORIGINS',
     parse: parseOrigins,
     fallback: [] as readonly string[],
-    meaning: 'websites that may use a service on loopback, separated by commas',
+    meaning: 'websites that may use a service on loopback or on kind, separated by commas',
+  },
+  serviceHosts: {
+    variable: 'API_SERVICE_HOSTS',
+    parse: (list: string): readonly string[] => list.split(','),
+    fallback: [] as readonly string[],
+    meaning: "the Services' host names, separated by commas; if set, other names are refused",
   },
 } as const;
 
@@ -41,9 +47,10 @@ type AccessConfig = Config<typeof ACCESS_SETTINGS> & {
 
 /** Creates the access guard. If tokens are required, it also starts to watch the token file. */
 export function createAccess(config: AccessConfig, log: Logger): Access {
-  const { auth: mode, tokensFile: file, corsOrigins, host, cookieSecret } = config;
-  const isLoopback = /^(?:127\.|::1$|localhost$)/.test(host);
-  const checkHost = isLoopback && mode !== 'all' ? refuseRebinding(corsOrigins) : OPEN_ACCESS.guard;
+  const { auth: mode, tokensFile: file, corsOrigins, serviceHosts, host, cookieSecret } = config;
+  const isPrivate = /^(?:127\.|::1$|localhost$)/.test(host) || serviceHosts.length > 0;
+  const checkHost =
+    isPrivate && mode !== 'all' ? refuseRebinding(corsOrigins, serviceHosts) : OPEN_ACCESS.guard;
   if (mode === 'none') return { mode, guard: checkHost };
   const tokens = new Tokens({ file, builtIn: builtInToken(cookieSecret), log });
   void tokens.follow();

@@ -9,7 +9,7 @@ const SERVICE_CODES = {
   INVALID_TOKEN: [401, 'The bearer token is unknown or was revoked.'],
   ORIGIN_NOT_ALLOWED: [
     403,
-    'A request without a token reached a local stack under a host name that is not allowed.',
+    'A request without a token reached a local stack or a kind cluster under a host name that is not allowed.',
   ],
   DUPLICATE_ENTRY: [409, 'The write violates a unique key.'],
   ROW_REFERENCED: [409, 'Another row references this row through a foreign key.'],

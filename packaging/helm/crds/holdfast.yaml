@@ -369,7 +369,7 @@ spec:
                       description: "Number of nginx processes or pods; locally at most 5, and with a NodePort at most one for each labeled node. Default: 2."
                       type: integer
                     service:
-                      description: 'Type of the Service for clients. One of NodePort, LoadBalancer. Default: "NodePort".'
+                      description: 'Type of the Service for clients. `LoadBalancer` needs `api.auth`, and so does `NodePort` except on kind. One of NodePort, LoadBalancer, ClusterIP. Default: "NodePort".'
                       type: string
                     serviceAnnotations:
                       description: "Annotations of that Service. Default: {}."

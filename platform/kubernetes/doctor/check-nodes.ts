@@ -1,5 +1,6 @@
 import type { V1Node, V1PodSpec } from '@kubernetes/client-node';
 import {
+  ARCHITECTURE_LABEL,
   COUNTS,
   EDGE_NODE_LABEL,
   PRIVATE_NODE_LABEL,
@@ -61,8 +62,8 @@ function edgeRemedy(pod: V1PodSpec, nodes: readonly V1Node[], wanted: number): s
   const { key, value } = PRIVATE_NODE_LABEL;
   const isPrivate = ({ metadata }: V1Node): boolean => metadata?.labels?.[key] === value;
   if (pod.nodeSelector?.[key] !== undefined && !nodes.some(isPrivate))
-    return `Set api.auth, because an API without tokens is not published on a NodePort. On kind, run kubectl label nodes --all ${key}=${value} instead.`;
-  return `Run kubectl label node NODE ${EDGE_NODE_LABEL.key}=${EDGE_NODE_LABEL.value} for ${wanted} schedulable nodes, or set edge.service=LoadBalancer.`;
+    return `Set api.auth, because an API without tokens is not published on a NodePort, or set edge.service=ClusterIP. On kind, run kubectl label nodes --all ${key}=${value} instead.`;
+  return `Run kubectl label node NODE ${EDGE_NODE_LABEL.key}=${EDGE_NODE_LABEL.value} for ${wanted} schedulable nodes, or choose another edge.service.`;
 }
 
 function shortage(workload: Workload, nodes: readonly V1Node[]): readonly Finding[] {
@@ -87,12 +88,34 @@ function shortage(workload: Workload, nodes: readonly V1Node[]): readonly Findin
   return [(usable === 0 ? error : warning)('nodes', cause, remedy)];
 }
 
+/** An image that `docker build` has made runs on only one architecture. */
+function mixedArchitectures(
+  workloads: readonly Workload[],
+  nodes: readonly V1Node[],
+): readonly Finding[] {
+  const usable = workloads.flatMap((workload) => nodesFor(workload, nodes));
+  const found = new Set(
+    usable.flatMap((node) => node.metadata?.labels?.[ARCHITECTURE_LABEL] ?? []),
+  );
+  if (found.size < 2) return [];
+  return [
+    warning(
+      'nodes',
+      `The nodes have several CPU architectures (${listed(found)}). Pods crash where holdfast's image was not built for theirs, and the members must all fit on one.`,
+      `Set scheduling.nodeSelector=${ARCHITECTURE_LABEL}=ARCHITECTURE to that of the image.`,
+    ),
+  ];
+}
+
 export const checkNodes = (
   workloads: readonly Workload[],
   nodes: readonly V1Node[],
 ): readonly Finding[] =>
   orOk(
-    workloads.flatMap((workload) => shortage(workload, nodes)),
+    [
+      ...workloads.flatMap((workload) => shortage(workload, nodes)),
+      ...mixedArchitectures(workloads, nodes),
+    ],
     'nodes',
     'Each member can have its own node, and every workload has a schedulable one.',
   );

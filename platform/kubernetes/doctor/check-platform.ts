@@ -121,7 +121,7 @@ export function checkNodePorts(
           error(
             'node-port',
             `The node port ${nodePort} belongs to the Service ${owner}.`,
-            `Choose another ${name === WORKLOADS.edge ? 'edge.nodePort' : 'edge.tls.nodePort'}, or set edge.service=LoadBalancer.`,
+            `Choose another ${name === WORKLOADS.edge ? 'edge.nodePort' : 'edge.tls.nodePort'}, or another edge.service.`,
           ),
         ),
     ),

@@ -86,6 +86,17 @@ test('on nodes that are not private, nginx runs behind a NodePort only with toke
   assert.doesNotMatch(problems({ nodes }, { api: { auth: 'all', tokensSecret: 'a' } }), /nodes:/);
 });
 
+test('doctor warns about nodes with several CPU architectures, unless a selector chooses one', () => {
+  const nodes = { value: ['a', 'b', 'c', 'd'].map((name) => node(name, name)) };
+  for (const { metadata } of nodes.value)
+    metadata.labels['kubernetes.io/arch'] = metadata.name === 'd' ? 'arm64' : 'amd64';
+  assert.match(
+    problems({ nodes }),
+    /^warning nodes: .* several CPU architectures \(amd64, arm64\)/m,
+  );
+  assert.equal(problems({ nodes }, { 'scheduling.nodeSelector': 'kubernetes.io/arch=amd64' }), '');
+});
+
 const tainted = { taints: [{ key: 'dedicated', value: 'db', effect: 'NoSchedule' }] };
 for (const [title, change, setting, value] of [
   [

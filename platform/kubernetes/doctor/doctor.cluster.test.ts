@@ -14,7 +14,7 @@ import type { Finding } from '../../doctor/finding.ts';
  */
 
 const namespace = `holdfast-test-${randomBytes(3).toString('hex')}`;
-const BASE = { namespace, 'edge.service': 'LoadBalancer', 'create.priorityClasses': false };
+const BASE = { namespace, 'edge.service': 'ClusterIP', 'create.priorityClasses': false };
 
 after(() => removeNamespace(namespace));
 
@@ -46,7 +46,7 @@ const explains = (...patterns: readonly RegExp[]): Promise<void> =>
   );
 
 test('doctor passes on a cluster where holdfast is not installed yet, and creates no namespace', async () => {
-  const { code, installed, text } = await doctor(['edge.service=LoadBalancer']);
+  const { code, installed, text } = await doctor(['edge.service=ClusterIP']);
   assert.deepEqual([code, installed], [0, false], text);
   assert.equal(kubectl(['get', 'namespace', namespace, '--ignore-not-found']).out, '');
 });
