@@ -221,7 +221,7 @@ const local = section(
     }),
     dashboard: choice('demo', ['demo', 'read-only'], {
       description:
-        'The dashboard that `holdfast start` serves. `demo`: runs test clients, and lets every local user inject faults. `read-only`: only observes.',
+        'The dashboard that `holdfast start` serves. `demo`: runs test clients, and injects faults, for viewers with the key. `read-only`: only observes.',
       needsRestart: true,
     }),
     linkPort: integer(0, [0, 65_535], {

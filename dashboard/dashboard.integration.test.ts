@@ -61,7 +61,7 @@ const pidOf = async (part: string): Promise<number> => (await stack.processNamed
 /** Opens the dashboard in the shared tab, unless it is open, and waits for its test load. */
 async function openDashboard(): Promise<void> {
   if (page.url() === stack.dashboardUrl) return;
-  await page.goto(stack.dashboardUrl);
+  await page.goto(stack.dashboardLink);
   await page.waitForSelector('#twice-of:has-text("all rows verified")');
 }
 
@@ -110,6 +110,8 @@ test(
     await page.goto(stack.url);
     assert.equal(page.url(), stack.dashboardUrl);
     await shown('mysql-0', 'up');
+    await page.waitForSelector('#no-key');
+    await page.goto('about:blank');
     const program = await fetch(`${stack.url}/`, { redirect: 'manual' });
     const [type] = program.headers.get('content-type')?.split(';') ?? [];
     assert.deepEqual([program.status, type], [404, 'application/problem+json']);
@@ -281,7 +283,7 @@ test(
       await far.close();
       await link.close();
     });
-    await far.goto(`http://127.0.0.1:${port}/`);
+    await far.goto(`http://127.0.0.1:${port}/${new URL(stack.dashboardLink).hash}`);
     await titled('holdfast runs on your machine', far);
     await sleep(2000);
     link.cut();
@@ -296,7 +298,7 @@ test(
 );
 
 test(
-  'the dashboard server returns 403 for a command that has no token or comes from another origin',
+  'the dashboard server returns 403 for a command that has no key or comes from another origin',
   OPTIONS,
   async () => {
     const dashboardResponse = await fetch(stack.dashboardUrl);
@@ -304,15 +306,13 @@ test(
       dashboardResponse.headers.get('content-security-policy') ?? '',
       /frame-ancestors 'none'/,
     );
-    const [, token = ''] =
-      /name="holdfast-token" content="([^"]+)"/.exec(await dashboardResponse.text()) ?? [];
+    const key = stack.dashboardLink.split('#key=')[1] ?? '';
     const body = JSON.stringify({ do: 'load', load: 'gentle' });
     const order = async (headers: Record<string, string>): Promise<number> =>
       (await fetch(`${stack.dashboardUrl}order`, { method: 'POST', headers, body })).status;
-    assert.equal(await order({ 'x-holdfast-token': token }), 204);
+    assert.equal(await order({ 'x-holdfast-key': key }), 204);
     assert.equal(await order({}), 403);
-    assert.equal(await order({ 'x-holdfast-token': token, origin: 'https://evil.example' }), 403);
-    assert.equal((await fetch(`${stack.dashboardUrl}stream`)).status, 403);
+    assert.equal(await order({ 'x-holdfast-key': key, origin: 'https://evil.example' }), 403);
   },
 );
 
@@ -336,7 +336,7 @@ test(
       one.on('response', (response) => {
         bytes += Number(response.headers()['content-length'] ?? 0);
       });
-      await one.goto(stack.dashboardUrl);
+      await one.goto(stack.dashboardLink);
       await one.waitForSelector('#mysql-0[data-state=up]');
       await assertAccessible(one, 'sentinel-2');
       await one.keyboard.press('Escape');
@@ -396,7 +396,6 @@ test(
     const command = stack.holdfast('dashboard', '--read-only');
     context.after(() => command.child.kill('SIGKILL'));
     await untilPrinted(command, /Press Ctrl-C/);
-    assert.doesNotMatch(command.output(), /can inject faults/);
     // The dashboards of `holdfast dashboard --read-only` and of `holdfast start`.
     const links = [command.output(), await stack.output('dashboard')].map(adminUrlIn);
     for (const link of links) {
@@ -409,7 +408,7 @@ test(
 
     const one = await browser.newPage({ ...SCREENS[1], reducedMotion: 'reduce', bypassCSP: true });
     context.after(() => one.close());
-    await one.goto(stack.dashboardUrl);
+    await one.goto(links[1] ?? '');
     await one.waitForSelector('#headline:has-text("is the primary")');
     await one.waitForSelector('#serving:text-is("Running")');
     assert.equal(await one.textContent('#rate'), 'read-only');
@@ -418,8 +417,6 @@ test(
     assert.equal(await one.locator('button:not(.part):visible, .load:visible').count(), 0);
     await one.keyboard.press('Escape');
     await one.click('#sessions summary');
-    await one.waitForSelector('#sessions p:has-text("for administrators only")');
-    await one.goto(links[1] ?? '');
     await one.waitForSelector('#sessions tr:has-text("blocks 1 session"):has-text("is closed")');
     await one.waitForSelector('#sessions tr:has-text("waits for thread"):has-text("<b>bold</b>")');
     await one.locator('#failovers').scrollIntoViewIfNeeded();

@@ -26,7 +26,7 @@ slowTest(
     await unlucky.query('SELECT UUID() FROM (SELECT COUNT(*) FROM orders) AS counted');
     await locker.query("DO GET_LOCK('job', 0)");
 
-    await page.goto(stack.dashboardUrl);
+    await page.goto(stack.dashboardLink);
     await page.waitForSelector('[data-figure=connections]:text-is("4")');
     assert.equal(
       await page.textContent('#endpoint'),

@@ -183,6 +183,8 @@ export interface Hello {
   readonly where: 'machine' | 'kubernetes' | 'simulation';
   /** Omitted for drills, recordings and simulations. */
   readonly mode?: Mode;
+  /** Whether this viewer has the key. The server sets it. */
+  readonly hasKey?: boolean;
   /** The faults that this platform supports. */
   readonly faults: readonly Fault[];
   /** Explains which faults are unavailable and why. Empty if all are available. */

@@ -24,14 +24,14 @@ const RECORDING: readonly DashboardEvent[] = [
 ];
 
 test('replays a recorded drill without offering fault injection', OPTIONS, async (context) => {
-  const { port, close } = await serveDashboard(0, replayed(RECORDING));
+  const { link, close } = await serveDashboard(0, replayed(RECORDING));
   const browser = await openBrowser();
   context.after(async () => {
     await browser.close();
     close();
   });
   const page = await browser.newPage();
-  await page.goto(`http://127.0.0.1:${port}/`);
+  await page.goto(link);
   await page.waitForSelector('#headline:has-text("A drill")');
   assert.equal(await page.isVisible('.scenarios'), false);
   await page.waitForSelector('#headline:has-text("mysql-1 took over after 120")');

@@ -18,7 +18,7 @@ const EVENT_TIMEOUT_MS = 60_000;
 async function visit(context: TestContext, settings: string[]): Promise<[TestStack, Visitor]> {
   const stack = await TestStack.start(...set(...settings));
   context.after(() => stack.discard());
-  const visitor = await Visitor.at(stack.dashboardUrl);
+  const visitor = await Visitor.at(stack.dashboardLink);
   context.after(() => visitor.leave());
   return [stack, visitor];
 }

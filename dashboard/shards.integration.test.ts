@@ -24,8 +24,8 @@ before(async () => {
   [browser] = await Promise.all([openBrowser(), stack.start()]);
   page = await openPage(browser, WAIT_MS);
   page.on('pageerror', ({ message }) => errors.push(message));
-  await page.goto(stack.dashboardUrl);
-  visitor = await Visitor.at(stack.dashboardUrl);
+  await page.goto(stack.dashboardLink);
+  visitor = await Visitor.at(stack.dashboardLink);
 });
 
 after(async () => {

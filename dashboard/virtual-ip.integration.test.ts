@@ -28,7 +28,7 @@ test(
       const pair = await Promise.all(['nginx-0', 'keepalived-0'].map(stack.processNamed));
       return pair.map(({ pid }) => stateOf(pid ?? 0));
     };
-    await page.goto(stack.dashboardUrl);
+    await page.goto(stack.dashboardLink);
     await page.waitForSelector('#twice-of:has-text("all rows verified")');
     await holds('nginx-0');
 

@@ -70,7 +70,6 @@ function footer(): string {
 /** The dashboard's HTML, with the site's script and style sheet substituted. */
 const html = (): string =>
   readFileSync(join(ROOT, 'dashboard/browser/index.html'), 'utf8')
-    .replace(/ *<meta name="holdfast-token".*\n/, '')
     .replace('/browser/style.css', 'style.css')
     .replace(/ *<script.*\n/, '')
     .replace('</body>', `  ${footer()}\n    <script src="main.js"></script>\n  </body>`);

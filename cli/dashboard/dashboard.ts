@@ -1,5 +1,3 @@
-import { spawn } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
@@ -9,9 +7,9 @@ import { serveDashboard } from '../../dashboard/server/server.ts';
 import { Cuts } from '../../platform/kubernetes/cuts.ts';
 import { findStack, InstalledStack } from '../../platform/kubernetes/installed-stack.ts';
 import { requireRunning } from '../../platform/local/commands/running.ts';
-import { baseOf, portsFrom } from '../../platform/local/stack/layout.ts';
+import { dashboardLink } from '../../platform/local/stack/dashboard.ts';
 import { openOnKubernetes } from './kubernetes.ts';
-import { adminKeyOf, openLocal } from './local.ts';
+import { openLocal } from './local.ts';
 
 interface Options {
   readonly target: 'local' | 'kubernetes';
@@ -28,16 +26,15 @@ interface Options {
  * is slow if they ran for a long time.
  */
 const CLEAN_UP_MS = 60_000;
-const RESPONSE_MS = 3000;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-const newKey = (): string => randomBytes(24).toString('base64url');
-const urlAt = (port: number): string => `http://127.0.0.1:${port}/`;
+/** No browser is opened, because every local user could read the key in its arguments. */
+const show = (link: string): void => print(`Dashboard: ${link}`);
 const interruption = (): Promise<unknown> =>
   Promise.race(SIGNALS.map((name) => once(process, name)));
 
 /**
- * `holdfast dashboard`: opens the dashboard in a browser. A local stack serves its own dashboard.
+ * `holdfast dashboard`: prints the link to the dashboard. A local stack serves its own dashboard.
  * With `--read-only`, for a stack on Kubernetes, or to replay a finished drill, this process serves
  * it.
  * @param file the recorded history of a drill to replay
@@ -47,10 +44,7 @@ export async function dashboard(options: Options, file?: string): Promise<number
   if (file !== undefined) await replay(pathFrom(file), port);
   else if (target === 'kubernetes') await serveKubernetes(options);
   else if (readOnly) await serveReadOnly(data, port);
-  else {
-    const { statusPort, supervisor } = requireRunning(data);
-    show(portsFrom(baseOf(statusPort)).page, adminKeyOf(data, supervisor));
-  }
+  else show(dashboardLink(data));
   return EXIT.ok;
 }
 
@@ -59,7 +53,7 @@ export { dashboard as page };
 
 async function replay(file: string, port: number): Promise<void> {
   const served = await serveDashboard(port, replayed(readRecording(file)));
-  show(served.port);
+  show(served.link);
   await interruption();
   served.close();
 }
@@ -67,23 +61,12 @@ async function replay(file: string, port: number): Promise<void> {
 /** Serves a read-only dashboard for a local stack, beside the one that the stack serves. */
 async function serveReadOnly(dataDir: string, port: number): Promise<void> {
   const { statusPort } = requireRunning(dataDir);
-  const adminKey = newKey();
-  const own = urlAt(portsFrom(baseOf(statusPort)).page);
-  const isOwnSafe = await fetch(own, { signal: AbortSignal.timeout(RESPONSE_MS) })
-    .then(async (response) => (await response.text()).includes('data-mode="read-only"'))
-    .catch(() => false);
   const opened = await openLocal(
     { dataDir, statusPort, dashboardPort: port, url: '', canCut: false, mode: 'read-only' },
-    { adminKey, cut: () => undefined },
+    { cut: () => undefined },
   );
   const interrupted = interruption();
-  show(opened.port, adminKey);
-  if (!isOwnSafe) {
-    print(
-      `holdfast start serves another dashboard at ${own}, which can inject faults. To make ` +
-        'it read-only, restart with the setting local.dashboard=read-only.',
-    );
-  }
+  show(opened.link);
   print('This dashboard is read-only. Press Ctrl-C to stop.');
   await interrupted;
   await opened.close(AbortSignal.abort());
@@ -102,10 +85,9 @@ async function serveKubernetes({ namespace, port = 0, readOnly = false }: Option
   try {
     const hasClients =
       !readOnly && (await stack.kube.find('deployments', WORKLOADS.edge)) !== undefined;
-    const adminKey = newKey();
-    const options = { port, adminKey, hasClients, isReadOnly: readOnly };
+    const options = { port, hasClients, isReadOnly: readOnly };
     const opened = await openOnKubernetes(stack, cuts, options);
-    show(opened.port, adminKey);
+    show(opened.link);
     const mode = readOnly
       ? 'This dashboard is read-only.'
       : 'Test load starts only on request, and each fault needs a confirmation.';
@@ -118,21 +100,4 @@ async function serveKubernetes({ namespace, port = 0, readOnly = false }: Option
     await cuts.close();
     stack.close();
   }
-}
-
-/**
- * Prints the URL, and opens it in a browser if a display is available. The browser does not get the
- * administrator's key, because every local user can read a command line.
- */
-function show(port: number, adminKey?: string): void {
-  const url = urlAt(port);
-  print(`Dashboard: ${url}`);
-  if (adminKey !== undefined) print(`For administrators, with sessions: ${url}#key=${adminKey}`);
-  const { DISPLAY, WAYLAND_DISPLAY } = process.env;
-  const hasScreen = process.platform === 'darwin' || (DISPLAY ?? WAYLAND_DISPLAY ?? '') !== '';
-  if (!hasScreen || !process.stdout.isTTY) return;
-  const program = process.platform === 'darwin' ? 'open' : 'xdg-open';
-  spawn(program, [url], { stdio: 'ignore', detached: true })
-    .on('error', () => undefined)
-    .unref();
 }

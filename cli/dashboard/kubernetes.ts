@@ -23,7 +23,6 @@ const SLOWDOWN = 3;
 
 interface ClusterOptions {
   readonly port: number;
-  readonly adminKey: string;
   readonly isReadOnly: boolean;
   /** False if the dashboard is read-only, or the installation has no API (database-only). */
   readonly hasClients: boolean;
@@ -33,7 +32,7 @@ interface ClusterOptions {
 export async function openOnKubernetes(
   stack: InstalledStack,
   cuts: Cuts,
-  { port, adminKey, isReadOnly, hasClients }: ClusterOptions,
+  { port, isReadOnly, hasClients }: ClusterOptions,
 ): Promise<OpenDashboard> {
   const { forwards } = stack;
   let platform: OnKubernetes | undefined;
@@ -57,7 +56,6 @@ export async function openOnKubernetes(
   const opened = await openDashboard({
     ...(isReadOnly ? { mode: 'read-only' } : { mode: 'guarded', load: await load() }),
     port,
-    adminKey,
     platformFor: (edgeBroken) =>
       (platform = new OnKubernetes({
         stack,
@@ -73,7 +71,7 @@ export async function openOnKubernetes(
   const close = async (signal: AbortSignal): Promise<void> => {
     await Promise.all([platform?.close(), opened.close(signal)]).finally(() => shards.close());
   };
-  return { port: opened.port, close };
+  return { link: opened.link, close };
 }
 
 /** Whether nginx responds at the URL. A 401 or 429 from the API's access control also counts. */

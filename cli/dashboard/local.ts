@@ -1,7 +1,5 @@
-import { createHmac } from 'node:crypto';
 import { join } from 'node:path';
 import { builtInToken } from '../../common/security/api-token.ts';
-import type { Identity } from '../../common/system/processes.ts';
 import { shardBasePort } from '../../config/sections/shards.ts';
 import { openDashboard, type OpenDashboard } from '../../dashboard/server/open.ts';
 import type { LoadData, ShardAccess } from '../../dashboard/server/proof.ts';
@@ -13,18 +11,9 @@ import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { baseOf, numbered, pathsIn, portsFrom } from '../../platform/local/stack/layout.ts';
 import { LOAD_WORKER } from './workers.ts';
 
-/**
- * Derives the administrator's key for the dashboard that a supervisor serves. It takes the data
- * directory's secrets to compute, and changes with each start.
- */
-export const adminKeyOf = (dataDir: string, supervisor: Identity | undefined): string =>
-  createHmac('sha256', `dashboard-key:${readSecrets(pathsIn(dataDir).secrets).cookie}`)
-    .update(JSON.stringify([supervisor?.pid, supervisor?.born]))
-    .digest('base64url')
-    .slice(0, 32);
-
 interface LocalOptions {
-  readonly adminKey: string;
+  /** Default: a random key. */
+  readonly key?: string;
   /** Asks the supervisor to partition or reconnect a process. */
   readonly cut: (request: DashboardRequest) => void;
 }
@@ -32,7 +21,7 @@ interface LocalOptions {
 /** Serves a dashboard for a local stack. */
 export function openLocal(
   { dataDir, statusPort, dashboardPort, url, canCut, mode }: DashboardData,
-  { adminKey, cut }: LocalOptions,
+  { key, cut }: LocalOptions,
 ): Promise<OpenDashboard> {
   const pathsOf = (shard: number) => pathsIn(shardDirectory(dataDir, shard));
   const portsOf = (shard: number) => portsFrom(shardBasePort(baseOf(statusPort), shard));
@@ -77,7 +66,7 @@ export function openLocal(
   return openDashboard({
     ...(mode === 'read-only' ? { mode } : { mode, load: load() }),
     port: dashboardPort,
-    adminKey,
+    key,
     records: localStack(dataDir),
     platformFor: (edgeBroken) =>
       new ThisMachine({

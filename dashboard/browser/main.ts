@@ -40,7 +40,9 @@ const now = (): number => Date.now() + ahead;
 const deafSince = (): number | null =>
   Date.now() - lastEventAt > SILENCE_MS ? lastEventAt + ahead : null;
 
-function onEvent(news: DashboardEvent): void {
+function onEvent(received: DashboardEvent): void {
+  const news = { faults: [], hint: '', log: [], reason: '', ...received };
+  if (news.kind === 'hello') byId('no-key').hidden = news.hasKey === true;
   lastEventAt = Date.now();
   if (news.kind === 'hello' || news.kind === 'beat') ahead = news.at - lastEventAt;
   if (news.kind === 'hello') isWelcome = true;

@@ -9,10 +9,9 @@ const RECONNECT_MS = 500;
 
 const UNREACHABLE = 'The dashboard cannot reach holdfast. Check that it is running.';
 
-const token = document.querySelector<HTMLMetaElement>('meta[name=holdfast-token]')?.content ?? '';
-const headers = { 'x-holdfast-token': token, 'x-holdfast-key': '' };
+const headers = { 'x-holdfast-key': '' };
 
-/** Moves the administrator's key out of the address bar, where a screenshot would reveal it. */
+/** Moves the key out of the address bar, where a screenshot would reveal it. */
 function takeKey(): void {
   const key = /^#key=([\w-]+)$/.exec(location.hash)?.[1];
   if (key !== undefined) {
@@ -22,7 +21,10 @@ function takeKey(): void {
   headers['x-holdfast-key'] = sessionStorage.getItem('key') ?? '';
 }
 takeKey();
-addEventListener('hashchange', takeKey);
+addEventListener('hashchange', () => {
+  takeKey();
+  location.reload();
+});
 
 /** Reads the event stream while the tab is visible, and reconnects after an interruption. */
 export async function listen(onEvent: (news: DashboardEvent) => void): Promise<never> {
@@ -48,9 +50,6 @@ async function readOnce(onEvent: (news: DashboardEvent) => void): Promise<void> 
   document.addEventListener('visibilitychange', leave);
   try {
     const response = await fetch('/stream', { headers, signal: silent.signal });
-    // A 403 means that the server has restarted with a new token. Reload the page to fetch that
-    // token.
-    if (response.status === 403) location.reload();
     const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
     let rest = '';
     for (let part = await reader?.read(); part?.value !== undefined; part = await reader?.read()) {

@@ -5,8 +5,6 @@ import type { Records } from './records.ts';
 export interface Backend {
   /** Omitted for drills and recordings. */
   readonly mode?: Mode;
-  /** The secret with which a viewer proves to be an administrator. Without it, nobody is one. */
-  readonly adminKey?: string;
   /** Omitted for drills and recordings. */
   readonly records?: Records;
   /**
@@ -14,7 +12,10 @@ export interface Backend {
    * @returns the initial events, a function that unsubscribes, and optionally the backend's clock,
    * which defaults to `Date.now`
    */
-  readonly join: (tell: (news: DashboardEvent) => void) => {
+  readonly join: (
+    tell: (news: DashboardEvent) => void,
+    hasKey: boolean,
+  ) => {
     readonly news: readonly DashboardEvent[];
     readonly leave: () => void;
     readonly now?: () => number;

@@ -35,10 +35,9 @@ function withoutTypes(text: string): string {
 /**
  * Returns all static files by URL path. There is no build step: types are stripped from the
  * TypeScript files, which keep their names and line numbers.
- * @param token replaces `%TOKEN%` in the HTML
  * @param mode is declared in the HTML, so that a read-only page never shows its controls
  */
-export function servedFiles(token: string, mode = ''): ReadonlyMap<string, ServedFile> {
+export function servedFiles(mode = ''): ReadonlyMap<string, ServedFile> {
   const namesIn = (directory: string): readonly string[] =>
     readdirSync(join(ROOT, directory))
       .filter((name) => /^[a-z-]+\.(html|css|svg|ts)$/.test(name))
@@ -50,7 +49,7 @@ export function servedFiles(token: string, mode = ''): ReadonlyMap<string, Serve
       const body =
         extension === 'ts'
           ? withoutTypes(text)
-          : text.replace('%TOKEN%', token).replace('data-mode=""', `data-mode="${mode}"`);
+          : text.replace('data-mode=""', `data-mode="${mode}"`);
       const file = { type: TYPES[extension] ?? '', body: gzipSync(body, { level: 9 }) };
       return [name === 'browser/index.html' ? '/' : `/${name}`, file] as const;
     }),

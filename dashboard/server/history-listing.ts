@@ -48,20 +48,15 @@ export function failoverListing({ events, warnings }: History): Listing {
   };
 }
 
-/**
- * Lists the events of all layers, newest first.
- * @param isAdmin others get only each event's code, because its text can have a client's address
- */
-export function eventListing({ events, warnings }: History, isAdmin: boolean): Listing {
+/** Lists the events of all layers, newest first. */
+export function eventListing({ events, warnings }: History): Listing {
   const rows = events.slice(-MOST_ROWS).map((entry): Row => {
     const { at, process, code, text, repeated, isWarning = false } = entry;
     const kind = repeated === undefined ? code : `${code}, ${repeated.count} times`;
-    const what = isAdmin ? cell(text, kind) : cell(kind);
-    return { cells: [Date.parse(at), cell(inShard(entry, process)), what], isWarning };
+    return { cells: [Date.parse(at), cell(inShard(entry, process)), cell(text, kind)], isWarning };
   });
-  const hidden = isAdmin ? '' : ' For their texts, open the link from holdfast dashboard.';
   return {
-    summary: `${summaryOf(events.length, 'event')}${hidden}`,
+    summary: summaryOf(events.length, 'event'),
     warnings: cell(...warnings),
     columns: ['time', 'process', 'event'],
     rows: rows.toReversed(),

@@ -14,8 +14,6 @@ export type Abilities =
 
 /** The options of {@link LiveBackend}. */
 export type LiveOptions = Abilities & {
-  /** The secret with which a viewer proves to be an administrator. */
-  readonly adminKey: string;
   /**
    * Creates the platform adapter, which calls `edgeBroken` just before it injects a fault into an
    * nginx.
@@ -29,7 +27,6 @@ export type LiveOptions = Abilities & {
 /** The backend for a running installation. It polls and runs test load only while it has viewers. */
 export class LiveBackend implements Backend {
   readonly mode: Mode;
-  readonly adminKey: string;
   readonly records: Records;
   readonly #shards: WatchedShards;
   /** The test clients. A read-only dashboard has none. */
@@ -37,15 +34,20 @@ export class LiveBackend implements Backend {
   readonly #hasUrls: boolean;
   readonly #listeners = new Set<(news: DashboardEvent) => void>();
   readonly #audience = new Audience(
-    () => this.#watch(),
-    () => this.#rest(),
+    () => this.#shards.watch(),
+    () => this.#shards.rest(),
   );
-  #isWatched = false;
+  /** The test clients write to the database, so only viewers with the key keep them running. */
+  readonly #keyHolders = new Audience(
+    () => this.#attend(true),
+    () => this.#attend(false),
+  );
+  #isAttended = false;
   #isLoaded = false;
 
   constructor(options: LiveOptions) {
-    const { mode, adminKey, records, platformFor, source } = options;
-    [this.mode, this.adminKey, this.records] = [mode, adminKey, sharedRecords(records)];
+    const { mode, records, platformFor, source } = options;
+    [this.mode, this.records] = [mode, sharedRecords(records)];
     const load = options.mode === 'read-only' ? undefined : options.load;
     const initial = mode === 'demo' ? 'gentle' : 'off';
     this.#proof = load && new Proof(load, initial, (message) => this.#report(message));
@@ -64,8 +66,8 @@ export class LiveBackend implements Backend {
     });
   }
 
-  readonly join: Backend['join'] = (listen) => {
-    const leave = this.#audience.join();
+  readonly join: Backend['join'] = (listen, hasKey) => {
+    const leaves = [this.#audience.join(), ...(hasKey ? [this.#keyHolders.join()] : [])];
     this.#listeners.add(listen);
     // The load comes right after the hello, so that no frame assumes a load that does not run.
     const news = this.#shards
@@ -75,7 +77,7 @@ export class LiveBackend implements Backend {
       news,
       leave: () => {
         this.#listeners.delete(listen);
-        leave();
+        for (const leave of leaves) leave();
       },
     };
   };
@@ -89,7 +91,7 @@ export class LiveBackend implements Backend {
     }
     if (this.mode !== 'demo' && order.do !== 'back') {
       // Without viewers, nothing is polled, so the target's role would be stale.
-      if (!this.#isWatched) return 'Open the dashboard before you inject a fault.';
+      if (!this.#isAttended) return 'Open the dashboard before you inject a fault.';
       const plan = this.#shards.plan(order);
       if (typeof plan === 'string' || order.do === 'story') return plan;
       if (order.confirmed !== plan[0]?.confirmed) return plan;
@@ -104,30 +106,24 @@ export class LiveBackend implements Backend {
    * @param signal aborts the wait for the test clients' rows to be deleted
    */
   async close(signal: AbortSignal): Promise<void> {
-    this.#isWatched = false;
+    this.#isAttended = false;
     await this.#proof?.close(signal);
     this.#shards.rest();
   }
 
-  #watch(): void {
+  #attend(isAttended: boolean): void {
     // A load that was requested for earlier viewers must not resume when the page is reopened.
     if (this.mode === 'guarded') this.#proof?.choose('off');
-    this.#shards.watch();
-    this.#isWatched = true;
+    this.#isAttended = isAttended;
     this.#followEdge();
-  }
-
-  #rest(): void {
-    this.#shards.rest();
-    this.#isWatched = false;
-    this.#followEdge();
+    this.#tell(this.#load());
   }
 
   /**
    * Starts or stops the test clients. They need the HTTP API, which a database-only stack lacks.
    */
   #followEdge(): void {
-    const isWanted = this.#isWatched && this.#shards.first.hasEdge && this.#hasUrls;
+    const isWanted = this.#isAttended && this.#shards.first.hasEdge && this.#hasUrls;
     if (isWanted === this.#isLoaded) return;
     this.#isLoaded = isWanted;
     if (isWanted) this.#proof?.begin();
@@ -135,7 +131,13 @@ export class LiveBackend implements Backend {
   }
 
   #load(): DashboardEvent {
-    return this.#proof?.news() ?? { kind: 'load', at: Date.now(), load: 'off' };
+    return (
+      (this.#isAttended ? this.#proof?.news() : undefined) ?? {
+        kind: 'load',
+        at: Date.now(),
+        load: 'off',
+      }
+    );
   }
 
   #tell(news: DashboardEvent): void {

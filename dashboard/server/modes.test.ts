@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import type { Details, Listing, Mode } from '../protocol.ts';
+import type { Listing, Mode } from '../protocol.ts';
 import { openFakeInstallation } from '../testing/installation.ts';
 import { assertRefusesEverything } from '../testing/read-only.ts';
 import { Visitor } from '../testing/visitor.ts';
@@ -9,7 +9,7 @@ const WAIT_MS = 30_000;
 
 async function visit(context: TestContext, mode: Mode) {
   const installation = await openFakeInstallation(mode);
-  const visitor = await Visitor.at(installation.url);
+  const visitor = await Visitor.at(installation.adminUrl);
   const admin = await Visitor.at(installation.adminUrl);
   context.after(async () => {
     visitor.leave();
@@ -77,19 +77,21 @@ test('a malformed command gets status 400', async (context) => {
   assert.deepEqual(installation.done, []);
 });
 
-test('only an administrator gets sessions, event texts and logs', async (context) => {
-  const { installation, visitor, admin } = await visit(context, 'read-only');
-  const guesser = await Visitor.at(`${installation.url}#key=secreT`);
-  guesser.leave();
-  for (const one of [visitor, guesser])
-    assert.equal((await one.request('GET', 'sessions')).status, 403);
-  assert.deepEqual(installation.reads, { events: 0, sessions: 0 });
-  for (const path of ['sessions', 'events', 'part/web-0']) {
-    assert.doesNotMatch(await (await visitor.request('GET', path)).text(), /192\.0\.2\.7/, path);
-    assert.match(await (await admin.request('GET', path)).text(), /192\.0\.2\.7/, path);
+test('without the key, no mode has commands, listings, details or test load', async (context) => {
+  for (const mode of ['demo', 'guarded', 'read-only'] as const) {
+    const installation = await openFakeInstallation(mode);
+    context.after(() => installation.close());
+    for (const link of [installation.url, `${installation.url}#key=secreT`]) {
+      const stranger = await Visitor.at(link);
+      await stranger.heard('parts', ({ shard, parts }) => shard === 1 && parts.length > 0, WAIT_MS);
+      for (const path of ['sessions', 'events', 'failovers', 'part/web-0'])
+        assert.equal((await stranger.request('GET', path)).status, 403, path);
+      assert.match(await stranger.order({ do: 'kill', part: 'web-0' }), /needs the key/);
+      assert.equal((await stranger.heard('load', () => true, WAIT_MS)).load, 'off');
+      stranger.leave();
+    }
+    assert.deepEqual([installation.done, installation.reads], [[], { events: 0, sessions: 0 }]);
   }
-  const { facts } = (await (await visitor.request('GET', 'part/web-0')).json()) as Details;
-  assert.deepEqual(facts, [['pod', 'a']]);
 });
 
 test('listings are bounded, share their reads, and keep a failover among 5,000 later events', async (context) => {

@@ -4,7 +4,7 @@
  * - `server/` polls the stack (`stack.ts`) through a platform adapter (`this-machine.ts`,
  *   `on-kubernetes.ts`), and serves events and commands over HTTP (`server.ts`). `proof.ts` runs
  *   the test clients of `proof/live/`. `live.ts` connects these modules.
- * - `server/routes.ts` lists the HTTP routes, and who may use each.
+ * - `server/server.ts` decides who gets what, and `server/public.ts` lists what needs no key.
  * - `protocol.ts` defines the events and commands.
  * - `world/` builds the view model from the events, and `browser/` draws it.
  */
@@ -14,8 +14,8 @@ import { serveDashboard } from './server.ts';
 
 /** A running dashboard server. */
 export interface OpenDashboard {
-  /** The port on the loopback interface. */
-  readonly port: number;
+  /** The URL with the key. */
+  readonly link: string;
   /**
    * Stops the server and the test clients.
    * @param signal aborts the wait for the test clients' rows to be deleted
@@ -26,15 +26,16 @@ export interface OpenDashboard {
 /**
  * Serves the dashboard of a stack.
  * @param options.port 0 selects a free port
+ * @param options.key default: a random one
  */
 export async function openDashboard(
-  options: LiveOptions & { readonly port: number },
+  options: LiveOptions & { readonly port: number; readonly key?: string | undefined },
 ): Promise<OpenDashboard> {
   const backend = new LiveBackend(options);
-  const served = await serveDashboard(options.port, backend);
+  const served = await serveDashboard(options.port, backend, options.key);
   const close = async (signal: AbortSignal): Promise<void> => {
     served.close();
     await backend.close(signal);
   };
-  return { port: served.port, close };
+  return { link: served.link, close };
 }

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { DashboardEvent, Listing } from '../protocol.ts';
+import type { Listing } from '../protocol.ts';
 import type { Backend } from './backend.ts';
 import { eventListing, failoverListing } from './history-listing.ts';
 import { parseOrder } from './orders.ts';
@@ -7,21 +7,16 @@ import type { Records } from './records.ts';
 import { HEADERS, reply, replyJson } from './responses.ts';
 import { sessionListing } from './session-listing.ts';
 
-/** The size limits for a command's body, and for events buffered for a slow browser. */
+/** The size limit for a command's body. */
 const MOST_BYTES = 1000;
-const MOST_UNREAD_BYTES = 1_000_000;
 
-const BEAT_MS = 500;
-
-/** A request that has passed the guard. */
+/** A request that has the key. */
 interface Call {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  readonly world: Backend;
+  readonly backend: Backend;
   readonly path: string;
   readonly query: URLSearchParams;
-  /** Whether the request has the administrator's key. */
-  readonly isAdmin: boolean;
 }
 
 interface Route {
@@ -29,74 +24,35 @@ interface Route {
   readonly path: RegExp;
   /** A read-only dashboard refuses every route that does not declare this. */
   readonly onlyReads?: true;
-  readonly handle: (call: Call) => Promise<void> | void;
+  readonly handle: (call: Call) => Promise<void>;
 }
 
-/** Everything that the dashboard serves besides its static files. */
+const listing = (path: RegExp, read: (records: Records) => Promise<Listing>): Route => ({
+  method: 'GET',
+  path,
+  onlyReads: true,
+  handle: async ({ response, backend: { records } }) => {
+    if (records === undefined) return reply(response, 404, 'A recording has no listings.');
+    replyJson(response, 200, await read(records));
+  },
+});
+
+/** Everything that the dashboard serves besides its static files and its stream. */
 export const ROUTES: readonly Route[] = [
-  { method: 'GET', path: /^\/stream$/, onlyReads: true, handle: stream },
   { method: 'GET', path: /^\/part\/[a-z]+(-\d+)?$/, onlyReads: true, handle: details },
-  { method: 'GET', path: /^\/failovers$/, onlyReads: true, handle: failovers },
-  { method: 'GET', path: /^\/events$/, onlyReads: true, handle: events },
-  { method: 'GET', path: /^\/sessions$/, onlyReads: true, handle: sessions },
+  listing(/^\/failovers$/, async (records) => failoverListing(await records.events({}))),
+  listing(/^\/events$/, async (records) => eventListing(await records.events({}))),
+  listing(/^\/sessions$/, async (records) => sessionListing(await records.sessions())),
   { method: 'POST', path: /^\/order$/, handle: order },
 ];
 
-/** Streams events as newline-delimited JSON. */
-function stream({ response, world }: Call): void {
-  response.writeHead(200, { ...HEADERS, 'content-type': 'application/x-ndjson' });
-  const send = (news: DashboardEvent): void => {
-    response.write(`${JSON.stringify(news)}\n`);
-    // Disconnect a browser that has stopped reading. It gets the full state when it reconnects.
-    if (response.writableLength > MOST_UNREAD_BYTES) response.destroy();
-  };
-  const { news, leave, now = Date.now } = world.join(send);
-  const beat = (): void => send({ kind: 'beat', at: now() });
-  const beating = setInterval(beat, BEAT_MS);
-  response.once('close', () => {
-    clearInterval(beating);
-    leave();
-  });
-  for (const one of news) send(one);
-  beat();
-}
-
-const HIDDEN_LOG = ['The log is for administrators.', 'Open the link from holdfast dashboard.'];
-
-async function details({ response, world, path, query, isAdmin }: Call): Promise<void> {
-  const found = await world.details(path.slice('/part/'.length), Number(query.get('shard')));
+async function details({ response, backend, path, query }: Call): Promise<void> {
+  const found = await backend.details(path.slice('/part/'.length), Number(query.get('shard')));
   if (found === undefined) return reply(response, 404, `Not found: ${path}`);
-  // A log can contain client addresses and statements.
-  const isOpen = isAdmin || (world.mode ?? 'demo') === 'demo';
-  replyJson(response, 200, isOpen ? found : { ...found, log: HIDDEN_LOG });
+  replyJson(response, 200, found);
 }
 
-async function list(
-  { response, world: { records }, path }: Call,
-  read: (records: Records) => Promise<Listing>,
-): Promise<void> {
-  if (records === undefined) return reply(response, 404, `Not found: ${path}`);
-  replyJson(response, 200, await read(records));
-}
-
-function failovers(call: Call): Promise<void> {
-  return list(call, async (records) => failoverListing(await records.events({})));
-}
-
-function events(call: Call): Promise<void> {
-  return list(call, async (records) => eventListing(await records.events({}), call.isAdmin));
-}
-
-const NO_KEY =
-  'Sessions are for administrators only. Run npx holdfast dashboard, and open the link for ' +
-  'administrators that it prints. The link changes with each start.';
-
-async function sessions(call: Call): Promise<void> {
-  if (!call.isAdmin) return reply(call.response, 403, NO_KEY);
-  await list(call, async (records) => sessionListing(await records.sessions()));
-}
-
-async function order({ request, response, world }: Call): Promise<void> {
+async function order({ request, response, backend }: Call): Promise<void> {
   let text = '';
   for await (const chunk of request) {
     text += String(chunk);
@@ -104,7 +60,7 @@ async function order({ request, response, world }: Call): Promise<void> {
   }
   const command = parseOrder(text);
   if (command === undefined) return reply(response, 400, 'Invalid command. Reload the page.');
-  const result = await world.obey(command);
+  const result = await backend.obey(command);
   if (result === undefined) response.writeHead(204, HEADERS).end();
   else if (typeof result === 'string') reply(response, 409, result);
   else replyJson(response, 428, result);

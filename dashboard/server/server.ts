@@ -3,16 +3,26 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Problem } from '../../common/errors/problem.ts';
+import { linkTo } from '../../platform/local/stack/dashboard.ts';
+import type { DashboardEvent } from '../protocol.ts';
 import type { Backend } from './backend.ts';
 import { servedFiles, type ServedFile } from './files.ts';
-import { hasAdminKey, refusal } from './guard.ts';
+import { hasKeyIn, refusal } from './guard.ts';
+import { publicPartOf } from './public.ts';
 import { READ_ONLY } from './read-only.ts';
 import { HEADERS, reply } from './responses.ts';
 import { ROUTES } from './routes.ts';
 
+/** The size limit for events that are buffered for a slow browser. */
+const MOST_UNREAD_BYTES = 1_000_000;
+const BEAT_MS = 500;
+
+const NO_KEY = 'This needs the key. Open the link that npx holdfast dashboard prints.';
+
 /** A dashboard that is served on loopback. */
 export interface ServedDashboard {
-  readonly port: number;
+  /** The URL with the key. Never pass it to another program as an argument. */
+  readonly link: string;
   /** Stops the server, and closes the viewers' connections. */
   readonly close: () => void;
 }
@@ -22,13 +32,17 @@ export interface ServedDashboard {
  * @param port 0 selects a free port
  * @throws Problem when the port cannot be used
  */
-export async function serveDashboard(port: number, world: Backend): Promise<ServedDashboard> {
-  const token = randomBytes(24).toString('base64url');
-  const files = servedFiles(token, world.mode);
+export async function serveDashboard(
+  port: number,
+  backend: Backend,
+  key: string = randomBytes(24).toString('base64url'),
+): Promise<ServedDashboard> {
+  const files = servedFiles(backend.mode);
   const server = createServer((request, response) => {
-    respond({ request, response, files, token, world }).catch((error: unknown) => {
-      if (!response.headersSent) reply(response, 500, (error as Error).message);
-      else response.destroy();
+    const hasKey = hasKeyIn(request.headers, key);
+    respond({ request, response, files, backend, hasKey }).catch((error: unknown) => {
+      if (response.headersSent) response.destroy();
+      else reply(response, 500, hasKey ? (error as Error).message : NO_KEY);
     });
   });
   server.listen({ port, host: '127.0.0.1' });
@@ -39,45 +53,59 @@ export async function serveDashboard(port: number, world: Backend): Promise<Serv
     server.close();
     server.closeAllConnections();
   };
-  return { port: (server.address() as AddressInfo).port, close };
+  return { link: linkTo((server.address() as AddressInfo).port, key), close };
 }
 
 interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly files: ReadonlyMap<string, ServedFile>;
-  readonly token: string;
-  readonly world: Backend;
+  readonly backend: Backend;
+  readonly hasKey: boolean;
 }
 
-async function respond({ request, response, files, token, world }: Exchange): Promise<void> {
+/**
+ * Decides who gets what. Without the key, that is the static files and the public part of the
+ * stream. No route is ever called without it.
+ */
+async function respond(exchange: Exchange): Promise<void> {
+  const { request, response, files, backend, hasKey } = exchange;
+  const why = refusal(request.headers);
+  if (why !== undefined) return reply(response, 403, why);
   const [path = '', query] = (request.url ?? '').split('?');
   const file = request.method === 'GET' ? files.get(path) : undefined;
-  const why = refusal(request.headers, file === undefined ? token : null);
-  if (why !== undefined) return reply(response, 403, why);
-  if (file !== undefined) {
-    const { type, body } = file;
-    response
-      .writeHead(200, {
-        ...HEADERS,
-        'content-type': type,
-        'content-encoding': 'gzip',
-        'content-length': body.length,
-      })
-      .end(body);
-    return;
-  }
+  if (file !== undefined) return sendFile(response, file);
+  if (request.method === 'GET' && path === '/stream') return stream(exchange);
+  if (!hasKey) return reply(response, 403, NO_KEY);
   const route = ROUTES.find((one) => one.method === request.method && one.path.test(path));
-  if (world.mode === 'read-only' && route?.onlyReads !== true)
+  if (backend.mode === 'read-only' && route?.onlyReads !== true)
     return reply(response, 403, READ_ONLY);
   if (route === undefined) return reply(response, 404, `Not found: ${path}`);
-  const isAdmin = hasAdminKey(request.headers, world.adminKey);
-  await route.handle({
-    request,
-    response,
-    world,
-    path,
-    query: new URLSearchParams(query),
-    isAdmin,
+  await route.handle({ request, response, backend, path, query: new URLSearchParams(query) });
+}
+
+function sendFile(response: ServerResponse, { type, body }: ServedFile): void {
+  const about = { 'content-type': type, 'content-encoding': 'gzip', 'content-length': body.length };
+  response.writeHead(200, { ...HEADERS, ...about }).end(body);
+}
+
+/** Streams events as newline-delimited JSON. */
+function stream({ response, backend, hasKey }: Exchange): void {
+  response.writeHead(200, { ...HEADERS, 'content-type': 'application/x-ndjson' });
+  const send = (whole: DashboardEvent): void => {
+    const event = whole.kind === 'hello' ? { ...whole, hasKey } : whole;
+    const visible = hasKey ? event : publicPartOf(event);
+    if (visible !== undefined) response.write(`${JSON.stringify(visible)}\n`);
+    // Disconnect a browser that has stopped reading. It gets the full state when it reconnects.
+    if (response.writableLength > MOST_UNREAD_BYTES) response.destroy();
+  };
+  const { news, leave, now = Date.now } = backend.join(send, hasKey);
+  const beat = (): void => send({ kind: 'beat', at: now() });
+  const beating = setInterval(beat, BEAT_MS);
+  response.once('close', () => {
+    clearInterval(beating);
+    leave();
   });
+  for (const one of news) send(one);
+  beat();
 }

@@ -89,10 +89,10 @@ export async function openFakeInstallation(mode: Mode): Promise<FakeInstallation
   const program = join(import.meta.dirname, 'idle-thread.ts');
   const access = { operatorPort: 0, sqlPorts: {}, sqlPassword: '' };
   const load = { ...access, program, urls: ['unused'], token: '', patience: 1, directory: '' };
-  const { port, close } = await openDashboard({
+  const { link, close } = await openDashboard({
     ...(mode === 'read-only' ? { mode } : { mode, load }),
     port: 0,
-    adminKey: 'secret',
+    key: 'secret',
     platformFor: () =>
       platformIn(done, 'shop', () => [
         ...own,
@@ -116,10 +116,10 @@ export async function openFakeInstallation(mode: Mode): Promise<FakeInstallation
       },
     },
   });
-  const url = `http://127.0.0.1:${port}/`;
+  const url = new URL('/', link).href;
   return {
     url,
-    adminUrl: `${url}#key=secret`,
+    adminUrl: link,
     done,
     reads,
     setRole: (next) => {

@@ -119,7 +119,7 @@ export async function openScene(): Promise<Scene> {
     clearInterval(traffic);
     served.close();
   };
-  return { url: `http://127.0.0.1:${served.port}/`, orders, tell, scale, addShards, close };
+  return { url: served.link, orders, tell, scale, addShards, close };
 }
 
 function* shardEvents(count: number): Generator<DashboardEvent> {

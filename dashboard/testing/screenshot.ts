@@ -27,7 +27,7 @@ try {
   const page = await browser.newPage({ viewport, colorScheme: 'light' });
   const connections = await connectApplication(stack, 8);
   for (const connection of connections) void useUntilClosed(connection);
-  await page.goto(stack.dashboardUrl);
+  await page.goto(stack.dashboardLink);
   await page.waitForTimeout(BEFORE_MS);
   await page.click('[data-scenario=primary-kill]');
   await page.waitForSelector('#steps li.done:nth-child(3)');

@@ -9,20 +9,20 @@ export class Visitor {
   readonly #headers: Readonly<Record<string, string>>;
   readonly #leaving = new AbortController();
 
-  private constructor(link: string, token: string) {
+  private constructor(link: string) {
     const [url = '', key = ''] = link.split('#key=');
-    [this.#url, this.#headers] = [url, { 'x-holdfast-token': token, 'x-holdfast-key': key }];
+    [this.#url, this.#headers] = [url, { 'x-holdfast-key': key }];
   }
 
   /**
    * Connects to a dashboard. The caller must call {@link leave}.
-   * @param url may end with the administrator's key
+   * @param url may end with the key
    */
   static async at(url: string): Promise<Visitor> {
-    const html = await (await fetch(url)).text();
-    const [, token = ''] = /name="holdfast-token" content="([^"]+)"/.exec(html) ?? [];
-    const visitor = new Visitor(url, token);
-    void visitor.#listen().catch(() => undefined);
+    const visitor = new Visitor(url);
+    const { signal } = visitor.#leaving;
+    const response = await fetch(`${visitor.#url}stream`, { headers: visitor.#headers, signal });
+    void visitor.#listen(response).catch(() => undefined);
     return visitor;
   }
 
@@ -38,7 +38,7 @@ export class Visitor {
     return await (await this.request('POST', 'order', JSON.stringify(order))).text();
   }
 
-  /** Calls a route directly, with the dashboard's token. */
+  /** Calls a route directly. */
   request(method: string, path: string, body: string | null = null): Promise<Response> {
     return fetch(`${this.#url}${path}`, { method, headers: this.#headers, body });
   }
@@ -84,9 +84,7 @@ export class Visitor {
     );
   }
 
-  async #listen(): Promise<void> {
-    const { signal } = this.#leaving;
-    const response = await fetch(`${this.#url}stream`, { headers: this.#headers, signal });
+  async #listen(response: Response): Promise<void> {
     let rest = '';
     for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
       const lines = (rest + chunk).split('\n');

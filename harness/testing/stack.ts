@@ -77,6 +77,11 @@ export class TestStack extends CliStack {
     return this;
   }
 
+  /** The dashboard's URL with the key, as `start` has printed it. */
+  get dashboardLink(): string {
+    return /^Dashboard: (\S+)/m.exec(this.supervisor.output())?.[1] ?? assert.fail('No link');
+  }
+
   /** Returns a handle for the members of an additional shard. */
   shard(
     shard: number,

@@ -103,8 +103,8 @@ export async function runDrills(options: DrillOptions, names: readonly string[])
  */
 async function withDashboard<T>(outDir: string, run: (common: Common) => Promise<T>): Promise<T> {
   const common = commonFor(outDir);
-  const { port, close } = await serveDashboard(0, common.recording.world);
-  say(`Dashboard: http://127.0.0.1:${port}/`);
+  const { link, close } = await serveDashboard(0, common.recording.world);
+  say(`Dashboard: ${link}`);
   return await run(common).finally(close);
 }
 

@@ -121,7 +121,8 @@ async function execute<S extends DrillContext>(
     });
     recorder.end(verdict, final.rows.length);
     const lines = recording.news.map((news) => ({ type: 'news', news }) as const);
-    writeFileSync(file, textOf(marker, [...entries, ...lines], final));
+    // The recording has the status's messages, which can name accounts and tables.
+    writeFileSync(file, textOf(marker, [...entries, ...lines], final), { mode: 0o600 });
     return [verdict, rows];
   } finally {
     recorder.stop();

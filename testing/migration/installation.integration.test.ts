@@ -84,7 +84,7 @@ test('when a statement-format write on the source breaks the migration, the stat
     async () => {
       await using browser = await openBrowser();
       const page = await openPage(browser);
-      await page.goto(stack.dashboardUrl);
+      await page.goto(stack.dashboardLink);
       await page.waitForSelector('#migration.broken:has-text("migrate cancel")');
       const shots = process.env['HOLDFAST_SCREENSHOTS'];
       if (shots !== undefined) await page.screenshot({ path: join(shots, 'migration.png') });

@@ -34,6 +34,7 @@ import { Links } from '../links/links.ts';
 import { storedShards } from '../shards/paths.ts';
 import { bringUp, refuseSecond } from '../stack/bring-up.ts';
 import { localConfig } from '../stack/config.ts';
+import { dashboardLink } from '../stack/dashboard.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { withScaledCounts } from '../stack/scaled-counts.ts';
@@ -77,7 +78,7 @@ export async function start({
     await untilReady(stack, display, signal);
     closeDashboard = await stack.openPage(dashboard, links);
     for (const line of addressLines(config.settings)) display.say(line);
-    display.say(`Dashboard: ${stack.pageUrl}`);
+    display.say(`Dashboard: ${dashboardLink(dataDir)}`);
     for (const line of stack.warnings) display.say(line);
     await display.watch(stack, signal);
   } catch (error) {

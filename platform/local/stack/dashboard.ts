@@ -1,5 +1,31 @@
+import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
+import { LOOPBACK } from '../../../common/names.ts';
+import { requireRunning } from '../commands/running.ts';
+import { readSecrets } from './data-directory.ts';
+import { baseOf, pathsIn, portsFrom } from './layout.ts';
+
+/** The key is in the fragment, which a browser sends to no server. */
+export const linkTo = (port: number, key: string): string =>
+  `http://${LOOPBACK}:${port}/#key=${key}`;
+
+/**
+ * Derives the key of the dashboard that a running stack serves. It takes the data directory's
+ * secrets to compute, and changes with each start.
+ * @throws NotRunningError
+ */
+export function dashboardKey(dataDir: string): string {
+  const { pid, born } = requireRunning(dataDir).supervisor;
+  return createHmac('sha256', `dashboard-key:${readSecrets(pathsIn(dataDir).secrets).cookie}`)
+    .update(JSON.stringify([pid, born]))
+    .digest('base64url')
+    .slice(0, 32);
+}
+
+/** The link to the dashboard that a running stack serves. @throws NotRunningError */
+export const dashboardLink = (dataDir: string): string =>
+  linkTo(portsFrom(baseOf(requireRunning(dataDir).statusPort)).page, dashboardKey(dataDir));
 
 /** The `workerData` of the dashboard's worker thread. */
 export interface DashboardData {

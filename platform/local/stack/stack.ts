@@ -108,10 +108,6 @@ export class Stack {
     return this.config.settings.databaseOnly ? '' : `http://${LOOPBACK}:${this.config.httpPort}`;
   }
 
-  get pageUrl(): string {
-    return `http://${LOOPBACK}:${portsFrom(this.config.basePort).page}/`;
-  }
-
   /**
    * Serves the dashboard.
    * @param links if given, the dashboard can partition processes
