@@ -9,6 +9,7 @@ import {
 import { printable } from '../../common/terminal/printable.ts';
 import { environment } from '../../config/environment.ts';
 import { explained, isRefusal, NO_BUCKET } from './restic-errors.ts';
+import { Retries } from './retries.ts';
 
 export interface RepositoryOptions {
   readonly restic: Program;
@@ -24,6 +25,8 @@ export interface ResticOptions extends Pick<RunOptions, 'cwd' | 'signal' | 'onLi
   readonly isLong?: boolean;
   /** Called when a request to the storage backend has failed and will be repeated. */
   readonly onRetry?: (reason: string) => void;
+  /** Called when restic fails to delete its lock. */
+  readonly onLockLeft?: (() => void) | undefined;
 }
 
 /**
@@ -33,7 +36,8 @@ export interface ResticOptions extends Pick<RunOptions, 'cwd' | 'signal' | 'onLi
 const MAX_FAILURES = { short: 4, long: 8 } as const;
 /** restic ignores SIGTERM while a system call blocks. This leaves it time to remove its lock. */
 const KILL_AFTER_MS = 15_000;
-const RETRY = /^(.*) returned error, retrying after \S+: (.*)/;
+/** restic still exits with 0 after this. */
+const LOCK_LEFT = /^Remove\(<lock\/\w+>\) failed/;
 
 /** Reads `.env` each time, because it may have the storage backend's rotated credentials. */
 function variablesFor(options: RepositoryOptions): Readonly<Record<string, string>> {
@@ -62,25 +66,19 @@ function variablesFor(options: RepositoryOptions): Readonly<Record<string, strin
 export async function runRestic(
   repository: RepositoryOptions,
   args: readonly string[],
-  { isLong = false, onRetry, ...options }: ResticOptions = {},
+  { isLong = false, onRetry, onLockLeft, ...options }: ResticOptions = {},
 ): Promise<Output> {
   const givenUp = new AbortController();
-  const failures = new Map<string, number>();
-  // The further lines of a failure arrive after its first, so those of the previous attempt are kept.
-  let details: string[] = [];
+  const retries = new Retries();
   const onErrorLine = (line: string): void => {
-    const [, request, reason = ''] = RETRY.exec(line) ?? [];
-    if (request === undefined) {
-      if (failures.size > 0) details.push(line);
-      return;
-    }
-    const output = [`${request}: ${reason}`, ...details].join('\n');
-    details = [];
-    const count = (failures.get(request) ?? 0) + 1;
-    failures.set(request, count);
+    if (LOCK_LEFT.test(line)) onLockLeft?.();
+    const retry = retries.read(line);
+    if (retry === undefined) return;
+    const { request, reason, count, output } = retry;
     const most = MAX_FAILURES[isLong && !isRefusal(reason) ? 'long' : 'short'];
-    if (count < most && !NO_BUCKET.test(line)) onRetry?.(printable(reason));
-    else givenUp.abort(new RunError(line, output));
+    if (count < most && !NO_BUCKET.test(line)) return onRetry?.(printable(reason));
+    if (request.startsWith('Remove(<lock/')) onLockLeft?.();
+    givenUp.abort(new RunError(line, output));
   };
   const signal = AbortSignal.any([givenUp.signal, ...(options.signal ? [options.signal] : [])]);
   const env = variablesFor(repository);
