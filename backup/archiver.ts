@@ -132,7 +132,7 @@ export class Archiver {
     this.#over.abort(new Error('The backup process is shutting down.'));
     await this.#running;
     await this.#follower.stop();
-    await this.#uploader.uploadNew(AbortSignal.timeout(LAST_UPLOAD_MS));
+    await this.#uploader.uploadNew(AbortSignal.timeout(LAST_UPLOAD_MS), false, true);
   }
 
   get status(): BackupView {
@@ -155,6 +155,7 @@ export class Archiver {
       work: this.#work ?? this.#upkeep,
       reachesMysql: this.#follower.reachesMysql,
       volumes: this.#space.volumes,
+      origin: this.#uploader.notice ?? null,
       problem: [...problems].join(' ') || null,
       events: this.#events,
     };
@@ -185,6 +186,13 @@ export class Archiver {
     if (!this.#follower.isInDoubt) await this.#uploader.uploadNew(this.#over.signal, isForced);
   }
 
+  /** Declares that this installation has moved. @returns a summary for the user */
+  async adopt(): Promise<string> {
+    const text = await this.#uploader.adopt();
+    await this.upload(true);
+    return text;
+  }
+
   #say(code: BackupEventCode, text: string): void {
     if (code === 'BINLOG_ARCHIVE_GAP') this.#retries.hurry();
     this.#events = [...this.#events, { at: new Date().toISOString(), code, text }].slice(
@@ -198,7 +206,7 @@ export class Archiver {
     this.#unlisted = undefined;
     this.#say(
       'BACKUP_FORKED',
-      `another installation has continued or removed the backups of the cluster ${previous}; ` +
+      `the backups of the cluster ${previous} belong to another installation, or were removed; ` +
         `this one continues as the cluster ${this.#archive.catalog.cluster}, with a new full backup`,
     );
   }
@@ -266,7 +274,7 @@ export class Archiver {
     const { copies, sections } = this.#archive.catalog;
     const last = copies.at(-1);
     const section = sections.at(-1);
-    if (this.#archive.isRecovering || this.#uploader.isWaiting) return;
+    if (this.#archive.isRecovering) return;
     if (section === undefined || !this.#follower.isWhole || !this.#retries.isDue) return;
     const isOfSection = last !== undefined && !needsCopy(this.#archive.catalog);
     // Use the absolute age, because an incorrect clock may have dated the last backup in the
@@ -386,8 +394,7 @@ export class Archiver {
   async #copy(): Promise<string> {
     try {
       this.#work = 'starting a full backup';
-      const { signal } = this.#over;
-      const copy = (): Promise<Copy> => this.#uploader.withoutPrune(() => this.#makeCopy(), signal);
+      const copy = (): Promise<Copy> => this.#uploader.withoutPrune(() => this.#makeCopy());
       return this.#complete(await this.#retries.attempt(copy));
     } catch (error) {
       this.#copyFailure = error;

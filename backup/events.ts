@@ -11,7 +11,8 @@ export const BACKUP_EVENTS = {
   BACKUP_UPLOAD_RECOVERED: 'Uploads to the backup repository have resumed.',
   BACKUP_PRUNE_FAILED: 'Expired backups could not be deleted from the repository.',
   BACKUP_PRUNE_RECOVERED: 'A prune succeeded after a failure.',
-  BACKUP_FORKED: 'Another installation continued or removed the backups. The cluster has a new ID.',
+  BACKUP_FORKED:
+    'The installation is a copy, or its backups were removed. It has a new cluster ID.',
   BACKUP_CHECK_FAILED: 'The integrity check of the backup repository failed.',
   BACKUP_CHECK_RECOVERED: 'The backup repository passed its integrity check after a failure.',
   BACKUP_SPACE_LOW: 'A volume that backups use is nearly full. The text says what uses it.',

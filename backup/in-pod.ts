@@ -6,6 +6,7 @@ import { fetchJson } from '../common/system/http.ts';
 import { errorText, EXIT, print, UsageError } from '../common/terminal/command.ts';
 import { environment } from '../config/environment.ts';
 import { backupPrograms } from '../servers/programs/installed.ts';
+import { adopt } from './commands/adopt.ts';
 import { changes } from './commands/changes.ts';
 import { list } from './commands/list.ts';
 import { copyNow, requestUpload } from './commands/now.ts';
@@ -43,6 +44,7 @@ const COMMANDS: Readonly<Record<string, (options: Options) => Promise<number>>> 
   list: async ({ json }) => list(await openRepository(), { json: json === true }),
   remove: async ({ cluster, yes }) =>
     remove(await openRepository(), { cluster: String(cluster), yes: yes === true }),
+  adopt: () => adopt(port, replicationPassword),
   repair: async () => repair(await openRepository()),
   // JSON cannot represent Infinity, so an open-ended period arrives with `to: null`.
   changes: async ({ from, to }) => {

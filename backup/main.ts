@@ -57,6 +57,7 @@ async function main(config: BackupConfig): Promise<void> {
   };
   const orders = {
     [BACKUP_API.copy]: async () => ({ text: await archiver.copy() }),
+    [BACKUP_API.adopt]: async () => ({ text: await archiver.adopt() }),
     [BACKUP_API.upload]: () => archiver.upload(true).then(() => ({ text: 'uploaded' })),
   };
   const server = statusServer({ pages, orders, token: operatorToken(replication) });

@@ -43,6 +43,8 @@ export interface BackupView {
   readonly reachesMysql?: boolean;
   /** Absent in releases up to 0.5.0. */
   readonly volumes?: readonly VolumeView[];
+  /** Says that the installation is a copy, and how to declare a move. Absent up to 0.6.0. */
+  readonly origin?: string | null;
   /** The current failures and their remedies, or null if backups are healthy. */
   readonly problem: string | null;
   readonly events: readonly {

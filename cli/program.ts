@@ -227,6 +227,10 @@ function addBackups(program: Command): void {
     )
     .action(does(async () => (await import('./operations/backup.ts')).changes));
   backup
+    .command('adopt')
+    .description('Declare that this installation has moved, and take over its earlier backups')
+    .action(does(async () => (await import('./operations/backup.ts')).adopt));
+  backup
     .command('remove')
     .description('Delete all backups of a retired cluster')
     .requiredOption('--cluster <id>', 'its ID, as holdfast backup list shows it')

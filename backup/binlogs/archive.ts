@@ -425,8 +425,8 @@ export class Archive {
     this.#catalog = { ...this.#catalog, sections: [...sections.slice(0, -1), changed] };
   }
 
-  /** Records the cluster's latest epoch, the transactions that a failover discarded, or its settings. */
-  note(known: Partial<Pick<Catalog, 'epoch' | 'undone' | 'installation'>>): void {
+  /** Records the cluster's latest epoch, its discarded transactions, its settings or its origin. */
+  note(known: Partial<Omit<Catalog, 'cluster' | 'sections' | 'copies'>>): void {
     this.#catalog = { ...this.#catalog, ...known };
   }
 

@@ -30,17 +30,21 @@ export async function copyNow(port: number, password: string): Promise<number> {
 }
 
 /**
- * Requests a full backup, waits for it to finish, and returns the backup process's message.
+ * Requests a full backup or another operation, waits for it, and returns the backup process's message.
  * @throws Problem with the reason if the backup fails
  */
-export async function requestBackup(port: number, token: string): Promise<string> {
+export async function requestBackup(
+  port: number,
+  token: string,
+  path: string = BACKUP_API.copy,
+): Promise<string> {
   const headers = { authorization: `Bearer ${token}` };
-  const request = { method: 'POST', path: BACKUP_API.copy, headers } as const;
+  const request = { method: 'POST', path, headers } as const;
   // There is no timeout, because a full backup may take hours.
   const response = await ask(port, request, new AbortController().signal).catch(
     (cause: unknown) => {
       const remedy = 'Check npx holdfast logs backup, then retry';
-      throw new Problem(`The backup process exited before the backup finished. ${remedy}.`, {
+      throw new Problem(`The backup process exited before it had finished. ${remedy}.`, {
         code: 'UNAVAILABLE',
         cause,
       });

@@ -84,6 +84,14 @@ export interface SettingsRecord {
   readonly values: Changed;
 }
 
+/** The cluster from which another one has branched off. See succession.ts. */
+export interface Origin {
+  readonly cluster: string;
+  readonly at: number;
+  /** Whether the branch began in another place. Otherwise it found uploads that were not its own. */
+  readonly isElsewhere: boolean;
+}
+
 /** `archive.json`, which is uploaded together with the binlogs. */
 export interface Catalog {
   readonly format: 1;
@@ -105,6 +113,10 @@ export interface Catalog {
   readonly settingsChanges?: readonly SettingsChange[];
   /** holdfast's own settings, oldest first. Absent in the catalogs of earlier releases. */
   readonly installation?: readonly SettingsRecord[];
+  /** Set while this cluster counts as a copy. */
+  readonly origin?: Origin | undefined;
+  /** The clusters that were declared to have moved here, each with its last upload at that time. */
+  readonly predecessors?: readonly { readonly origin: Origin; readonly snapshot: string }[];
 }
 
 /** Returns the settings with which to replay a binlog, if they were recorded. */

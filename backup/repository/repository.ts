@@ -31,7 +31,7 @@ export interface Archived {
 }
 
 /** Options for {@link Repository.upload}. */
-export interface Upload {
+export interface Upload extends Pick<ResticOptions, 'onLockLeft'> {
   readonly cluster: string;
   /** The snapshot's tag. Binlogs and full backups have different retention rules. */
   readonly kind: 'binlogs' | 'copy';
@@ -145,7 +145,7 @@ export class Repository {
    * @returns the ID of the snapshot and its size in bytes
    */
   async upload(
-    { cluster, kind, tag, directory, names, report }: Upload,
+    { cluster, kind, tag, directory, names, report, onLockLeft }: Upload,
     signal: AbortSignal,
   ): Promise<{ readonly id: string; readonly bytes: number }> {
     using guard = new FullVolumeGuard(this.location);
@@ -166,6 +166,7 @@ export class Repository {
       cwd: directory,
       signal: AbortSignal.any([signal, guard.signal]),
       onLine,
+      onLockLeft,
       isLong: kind === 'copy',
     };
     const send = (): Promise<string> => this.#restic(args, options);
@@ -339,6 +340,10 @@ export class Repository {
   /** Removes the locks of processes that were killed. */
   async unlock(): Promise<void> {
     await this.#restic(['unlock']);
+  }
+
+  async count(kind: 'locks' | 'snapshots'): Promise<number> {
+    return (await this.#run(['list', kind, '--no-lock'])).split('\n').filter(Boolean).length;
   }
 
   /** Lists the snapshots that match restic's filter arguments, oldest first. */

@@ -10,6 +10,7 @@ import {
   BACKUP_SECRET,
   BACKUP_SECRET_PATH,
   PASSWORDS_PATH,
+  POD_IDENTITY_FILES,
   PORTS,
   STATE_CONFIG_MAP,
 } from '../../common/deployment/kubernetes.ts';
@@ -78,6 +79,36 @@ const SETTINGS: V1Volume = {
   configMap: { name: SETTINGS_CONFIG_MAP, optional: true },
 };
 const SETTINGS_MOUNT: V1VolumeMount = { name: SETTINGS.name, mountPath: '/etc/holdfast-settings' };
+
+/**
+ * Tells a recreated backup pod from one on a copied volume (see backup/repository/place.ts). The API
+ * server does not accept a token for this audience.
+ */
+const IDENTITY: V1Volume = {
+  name: 'identity',
+  projected: {
+    sources: [
+      {
+        serviceAccountToken: {
+          audience: 'holdfast-backup',
+          expirationSeconds: 3600,
+          path: POD_IDENTITY_FILES.token,
+        },
+      },
+      {
+        configMap: {
+          name: 'kube-root-ca.crt',
+          items: [{ key: 'ca.crt', path: POD_IDENTITY_FILES.ca }],
+        },
+      },
+    ],
+  },
+};
+const IDENTITY_MOUNT: V1VolumeMount = {
+  name: IDENTITY.name,
+  mountPath: POD_IDENTITY_FILES.mountPath,
+  readOnly: true,
+};
 
 /**
  * The pod fields and labels that let a pod access cloud storage through its ServiceAccount
@@ -155,13 +186,13 @@ const podOf = (settings: Settings): V1PodSpec => ({
     toolUser(settings, settings.backup.resources, {
       name: 'backup',
       ...listening(['node', 'backup/main.ts'], environmentOf(settings)),
-      volumeMounts: [{ name: 'archive', mountPath: '/var/lib/backup' }],
+      volumeMounts: [{ name: 'archive', mountPath: '/var/lib/backup' }, IDENTITY_MOUNT],
       ports: [{ name: 'backup', containerPort: PORTS.backup }],
       readinessProbe: httpProbe('/healthz', 'backup', { periodSeconds: 5, timeoutSeconds: 3 }),
       ...healthProbes('backup'),
     }),
   ],
-  volumes: [scratch('tools', '1Gi'), scratch('tmp', '1Gi'), CREDENTIALS, SETTINGS],
+  volumes: [scratch('tools', '1Gi'), scratch('tmp', '1Gi'), CREDENTIALS, SETTINGS, IDENTITY],
 });
 
 /** The backup StatefulSet and its Service, if a backup repository is configured. */

@@ -21,6 +21,10 @@ export const remove = async (
   options: Where & { readonly cluster: string; readonly yes?: boolean },
 ): Promise<number> => (await platformAt(options).backups()).remove(options);
 
+/** `holdfast backup adopt`: declares that the installation has moved. */
+export const adopt = async (where: Where): Promise<number> =>
+  (await platformAt(where).backups()).adopt(where);
+
 /** `holdfast backup repair`: rebuilds the repository's index. */
 export const repair = async (where: Where): Promise<number> =>
   (await platformAt(where).backups()).repair(where);

@@ -121,6 +121,13 @@ export type CertifiedServer = keyof typeof CERTIFIED;
 /** The directory in the operator's pod with the servers' certificates, each as `SERVER.crt`. */
 export const WATCHED_CERTIFICATES_PATH = '/etc/holdfast-certificates';
 
+/** The files from which the backup pod learns its namespace and its Kubernetes cluster. */
+export const POD_IDENTITY_FILES = {
+  mountPath: '/etc/holdfast-identity',
+  token: 'token',
+  ca: 'ca.crt',
+} as const;
+
 /** The directory where a server's TLS files are mounted in its pods. */
 const TLS_PATH = '/etc/holdfast-tls';
 /** The paths in a pod of the CA certificate, and of the server's certificate and private key. */

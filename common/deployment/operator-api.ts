@@ -44,6 +44,8 @@ export const BACKUP_API = {
   copy: '/copy',
   /** Uploads the latest binary logs without waiting for the interval. */
   upload: '/upload',
+  /** Declares that the installation has moved, and is no copy. */
+  adopt: '/adopt',
 } as const;
 
 /** A command to send to the operator. */

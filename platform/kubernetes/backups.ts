@@ -21,6 +21,8 @@ export const remove = (
 ): Promise<number> =>
   runBackupCommand(options, 'remove', { cluster: options.cluster, yes: options.yes });
 
+export const adopt = (where: Where): Promise<number> => runBackupCommand(where, 'adopt');
+
 export const repair = (where: Where): Promise<number> => runBackupCommand(where, 'repair');
 
 /**

@@ -189,6 +189,7 @@ function backupLines({ backup }: StatusView): readonly string[] {
   const warnings = backupWarningsOf(backup).map(({ cause, remedy }) =>
     styleText('yellow', `backup: ${cause} ${remedy}`),
   );
+  if (backup.origin) warnings.push(styleText('yellow', `backup: ${backup.origin}`));
   return [text, ...gaps, ...warnings, ...(problem === null ? [] : [styleText('red', problem)])];
 }
 

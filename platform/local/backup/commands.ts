@@ -1,3 +1,4 @@
+import { adopt as adoptOne } from '../../../backup/commands/adopt.ts';
 import { changes as changesIn } from '../../../backup/commands/changes.ts';
 import { list as listIn, listEntry } from '../../../backup/commands/list.ts';
 import { copyNow, requestUpload } from '../../../backup/commands/now.ts';
@@ -84,7 +85,7 @@ export async function list(options: Scope & { readonly json?: boolean }): Promis
   const entries = [];
   for (const [shard, repository] of repositories.entries()) {
     const archived = await repository.archived();
-    entries.push(...archived.map(({ catalog }) => ({ shard, ...listEntry(catalog) })));
+    entries.push(...archived.map((one) => ({ shard, ...listEntry(one, archived) })));
   }
   print(JSON.stringify(entries, undefined, 2));
   return EXIT.ok;
@@ -93,6 +94,12 @@ export async function list(options: Scope & { readonly json?: boolean }): Promis
 /** `holdfast backup remove`. */
 export const remove = async (options: Scope & RemoveOptions): Promise<number> =>
   onEachShard(await repositoriesIn(options), (repository) => removeFrom(repository, options));
+
+/** `holdfast backup adopt`. */
+export const adopt = (scope: Scope): Promise<number> =>
+  onEachShard(directoriesIn(scope), async (data) =>
+    adoptOne(await backupPort(data), readSecrets(pathsIn(data).secrets).mysql.replication),
+  );
 
 /** `holdfast backup repair`. */
 export const repair = async (scope: Scope): Promise<number> =>
