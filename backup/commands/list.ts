@@ -7,7 +7,8 @@ import {
   rangesOf,
   timeText,
 } from '../repository/catalog.ts';
-import type { Repository } from '../repository/repository.ts';
+import type { Archived, Repository } from '../repository/repository.ts';
+import { originOf, predecessorsOf, relationsOf } from '../repository/succession.ts';
 
 const ONLY_LATEST =
   'The binary logs of the last full backup are not uploaded yet, so it restores only without --at.';
@@ -34,8 +35,10 @@ export function listLines(catalog: Catalog): readonly string[] {
 }
 
 /** Builds one cluster's entry for `holdfast backup list --json`. */
-export const listEntry = (catalog: Catalog) => ({
+export const listEntry = ({ catalog }: Archived, all: readonly Archived[]) => ({
   cluster: catalog.cluster,
+  copyOf: originOf(catalog, all)?.cluster ?? null,
+  adopted: predecessorsOf(catalog, all).map((one) => one.catalog.cluster),
   ranges: rangesOf(catalog),
   gaps: gapsOf(catalog),
   copies: catalog.copies,
@@ -46,13 +49,23 @@ export async function list(
   repository: Repository,
   { json = false }: { readonly json?: boolean },
 ): Promise<number> {
-  const catalogs = (await repository.archived()).map(({ catalog }) => catalog);
+  const all = await repository.archived();
   if (json) {
-    print(JSON.stringify(catalogs.map(listEntry), undefined, 2));
-  } else if (catalogs.length === 0) {
+    print(
+      JSON.stringify(
+        all.map((one) => listEntry(one, all)),
+        undefined,
+        2,
+      ),
+    );
+  } else if (all.length === 0) {
     print(`There are no backups in ${repository.location} yet.`);
   } else {
-    for (const line of catalogs.flatMap(listLines)) print(line);
+    for (const one of all) {
+      for (const relation of relationsOf(one, all))
+        print(`Cluster ${one.catalog.cluster} is ${relation}.`);
+      for (const line of listLines(one.catalog)) print(line);
+    }
   }
   return EXIT.ok;
 }

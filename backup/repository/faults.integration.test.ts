@@ -138,3 +138,40 @@ slowTest('a failed prune stays a problem until a prune succeeds', LIMIT, async (
   await uploader.prune(t.signal);
   assert.match(uploader.pruneProblem ?? '', /^Expired backups cannot be deleted.*was denied/);
 });
+
+slowTest('a bucket that denies DELETE gets no more requests than any other', LIMIT, async (t) => {
+  const { state, directory, repository } = await setUp(t);
+  const archive = Archive.open(join(directory, 'archive'), '9.7.4');
+  archive.begin(new Map());
+  const uploader = new Uploader({ archive, repository, directory, uploadMs: 5000 });
+  let now = Date.now();
+  t.mock.method(Date, 'now', () => now);
+  /** Counts the requests of this many intervals, each of which has something new. */
+  const requestsOf = async (intervals: number): Promise<number> => {
+    state.requests.length = 0;
+    for (let count = 0; count < intervals; count += 1) {
+      now += 5000;
+      archive.note({ installation: [{ at: now, values: {} }] });
+      await uploader.uploadNew(t.signal);
+    }
+    return state.requests.length;
+  };
+  await requestsOf(1);
+  const ordinary = await requestsOf(1);
+
+  state.fault = ({ method }, response) => method === 'DELETE' && refuse(response);
+  await requestsOf(3);
+  assert.match(
+    uploader.pruneProblem ?? '',
+    /cannot delete its locks .*\(2 so far\).*Allow deletions/,
+  );
+  const requests = await requestsOf(30);
+  t.diagnostic(`${requests} requests, and ordinarily ${30 * ordinary}`);
+  assert.ok(requests <= 30 * ordinary);
+  assert.ok((await repository.count('locks')) > 10, 'uploads continue');
+
+  state.fault = () => false;
+  await uploader.upload(t.signal);
+  assert.deepEqual([uploader.pruneProblem, await repository.count('locks')], [undefined, 0]);
+  assert.equal(await requestsOf(1), ordinary);
+});

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeJson } from '../../common/system/write-json.ts';
+import { isAt, type Place, placeOf } from './place.ts';
 import type { Snapshot } from './repository.ts';
 
 /*
@@ -12,13 +13,12 @@ import type { Snapshot } from './repository.ts';
 
 const FILE = 'lineage.json';
 const TAG = /^upload-(\w+)-(\d+)$/;
-const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 /** This many recent backup processes stay recorded even if none of their uploads is listed. */
 const WRITERS_KEPT = 100;
 
 interface State {
-  /** Identifies the directory and the running machine. A copy or a restart changes it. */
-  readonly place: string;
+  /** Where the directory was when it last uploaded. Release 0.6.0 wrote a string. */
+  readonly place: Place | string;
   /** The number of uploads that each backup process has begun, by its random name. */
   readonly uploads: Readonly<Record<string, number>>;
   /** The time of the last upload by a release without tags (Unix ms). Absent until it is known. */
@@ -27,31 +27,31 @@ interface State {
   readonly former?: readonly string[];
 }
 
-function placeOf(directory: string): string {
-  const { dev, ino } = statSync(directory, { bigint: true });
-  return [existsSync(BOOT_ID) ? readFileSync(BOOT_ID, 'utf8').trim() : '', dev, ino].join();
-}
-
 const tagOf = ({ tags = [] }: Snapshot): string | undefined => tags.find((tag) => TAG.test(tag));
 
 /** The record of a working directory's own uploads. */
 export class Lineage {
   readonly #path: string;
-  readonly #place: string;
+  readonly #directory: string;
   readonly #writer = `w${randomUUID().slice(0, 8)}`;
   #state: State;
 
   constructor(directory: string) {
     this.#path = join(directory, FILE);
-    this.#place = placeOf(directory);
+    this.#directory = directory;
     this.#state = existsSync(this.#path)
       ? (JSON.parse(readFileSync(this.#path, 'utf8')) as State)
-      : { place: this.#place, uploads: {} };
+      : { place: placeOf(directory), uploads: {} };
   }
 
-  /** Whether the directory may be a copy, whose original is still running. */
-  get mayBeCopy(): boolean {
-    return this.#state.place !== this.#place;
+  /** Whether the directory has been copied or moved. */
+  get isElsewhere(): boolean {
+    return !isAt(this.#state.place, this.#directory);
+  }
+
+  /** Notes the present place. The next upload saves that. */
+  settle(): void {
+    this.#state = { ...this.#state, place: placeOf(this.#directory) };
   }
 
   get hasUploaded(): boolean {
@@ -100,7 +100,7 @@ export class Lineage {
    * Notes that these are all binlog snapshots of the cluster, and that it continues them here. Only
    * the next upload saves that, because space is also reclaimed while this directory is full.
    */
-  adopt(snapshots: readonly Snapshot[]): void {
+  accept(snapshots: readonly Snapshot[]): void {
     const untagged = snapshots.filter((snapshot) => tagOf(snapshot) === undefined);
     const untaggedUntil = untagged.reduce(
       (latest, { time }) => Math.max(latest, Date.parse(time)),
@@ -110,7 +110,6 @@ export class Lineage {
     const uploads = Object.entries(this.#state.uploads).filter(
       ([writer], index, all) => listed.has(writer) || index >= all.length - WRITERS_KEPT,
     );
-    const place = this.#place;
-    this.#state = { ...this.#state, place, uploads: Object.fromEntries(uploads), untaggedUntil };
+    this.#state = { ...this.#state, uploads: Object.fromEntries(uploads), untaggedUntil };
   }
 }

@@ -1,5 +1,13 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { CACHE_DIR } from '../../common/paths.ts';
@@ -8,6 +16,7 @@ import { findRestic } from '../../platform/local/programs/programs.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { Archive, UPLOADED } from '../binlogs/archive.ts';
 import { remove } from '../commands/remove.ts';
+import { findRestore } from '../restore/restore.ts';
 import { Repository } from './repository.ts';
 import { Uploader } from './uploader.ts';
 
@@ -16,38 +25,58 @@ import { Uploader } from './uploader.ts';
 const LIMIT = { timeout: 120_000 };
 const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
 
-async function setUp(t: TestContext) {
+const WEEK_MS = 7 * 24 * 3600 * 1000;
+
+async function setUp(t: TestContext, location = 'restic') {
   const root = temporaryDirectory('holdfast-fork-');
   const options = {
     restic,
-    location: join(root, 'restic'),
+    location: join(root, location),
     password: 'a',
     cacheDir: join(root, 'cache'),
   };
   const repository = new Repository(options);
   const forks: string[] = [];
   /** Starts an uploader. Each upload is recognized by its epoch. */
-  const start = (name: string) => {
+  const start = (name: string, to = repository) => {
     const directory = join(root, name);
     const archive = Archive.open(join(directory, 'archive'), '9.7.4');
     if (archive.catalog.sections.length === 0) archive.begin(new Map());
     const onFork = (): number => forks.push(name);
-    const uploader = new Uploader({ archive, repository, directory, uploadMs: 5000, onFork });
+    const uploader = new Uploader({ archive, repository: to, directory, uploadMs: 5000, onFork });
     const upload = (epoch: number): Promise<void> => {
       archive.note({ epoch, undone: '' });
       return uploader.uploadNew(t.signal);
     };
-    return { archive, uploader, upload };
+    /** Takes a full backup, and lists it under each of these times. @returns its snapshot */
+    const backUp = async (...times: readonly number[]): Promise<string> => {
+      const { id: snapshot } = await uploader.withoutPrune(() => {
+        const full = {
+          cluster: archive.catalog.cluster,
+          directory: join(root, 'data'),
+          names: ['.'],
+        };
+        return to.upload({ ...full, kind: 'copy', report() {} }, t.signal);
+      });
+      const copies = times.map((takenAt) => ({
+        snapshot,
+        takenAt,
+        provenAt: 2,
+        bytes: 4,
+        executed: '',
+      }));
+      await uploader.upload(t.signal, () =>
+        archive.setCopies([...archive.catalog.copies, ...copies]),
+      );
+      return snapshot;
+    };
+    return { archive, uploader, upload, backUp };
   };
   const production = start('production');
   const { cluster } = production.archive.catalog;
-  await repository.create();
   mkdirSync(join(root, 'data'));
   writeFileSync(join(root, 'data/table'), 'rows');
-  const full = { cluster, kind: 'copy', directory: join(root, 'data'), names: ['.'] } as const;
-  const { id: snapshot } = await repository.upload({ ...full, report() {} }, t.signal);
-  production.archive.setCopies([{ snapshot, takenAt: 1, provenAt: 2, bytes: 4, executed: '' }]);
-  await production.uploader.upload(t.signal);
+  const snapshot = await production.backUp(1);
   return {
     root,
     options,
@@ -58,6 +87,9 @@ async function setUp(t: TestContext) {
     cluster,
     snapshot,
     copy: (name: string) => cpSync(join(root, 'production'), join(root, name), { recursive: true }),
+    /** The cluster that a restore selects. */
+    chosen: async (target, id?: string) =>
+      (await findRestore(repository, target, id)).archived.catalog.cluster,
     /** The epoch of each cluster's latest upload, the original ID first. */
     epochs: async () =>
       (await repository.archived())
@@ -66,50 +98,95 @@ async function setUp(t: TestContext) {
   };
 }
 
-function waitOutLease(t: TestContext): void {
-  const now = performance.now.bind(performance);
-  t.mock.method(performance, 'now', () => now() + 91_000);
-}
-
 /** The catalog's epoch does not count as a change, so these tests force each upload. */
 async function send(one, epoch: number, t: TestContext): Promise<void> {
   one.archive.note({ epoch, undone: '' });
   await one.uploader.upload(t.signal);
 }
 
-test("a copy neither shadows nor prunes the original's backups", LIMIT, async (t) => {
-  const { repository, forks, start, production, snapshot, copy, epochs } = await setUp(t);
+test("a copy neither continues nor prunes the stopped original's backups", LIMIT, async (t) => {
+  const { repository, forks, start, cluster, snapshot, copy, epochs } = await setUp(t);
   copy('staging');
   const staging = start('staging');
-  staging.archive.setCopies([]);
-  await staging.upload(66);
-  await staging.uploader.prune(t.signal);
-  await assert.rejects(staging.uploader.upload(t.signal), /was moved or copied/);
-  await send(production, 2, t);
-  waitOutLease(t);
   await send(staging, 66, t);
   await staging.uploader.prune(t.signal);
-  assert.deepEqual([forks, await epochs()], [['staging'], [2, 66]]);
+  assert.deepEqual([forks, await epochs()], [['staging'], [0, 66]]);
+  assert.match(
+    staging.uploader.notice,
+    new RegExp(`a copy of the cluster ${cluster}.*backup adopt`),
+  );
   assert.equal(await repository.read(snapshot, 'table'), 'rows');
 });
 
+slowTest('a declared move takes over the backups, and expires them', LIMIT, async (t) => {
+  const { repository, forks, start, cluster, copy, chosen } = await setUp(t);
+  copy('moved');
+  const moved = start('moved');
+  await moved.backUp(...[1, 2, 3, 4, 5, 6, 7].map((week) => week * WEEK_MS));
+  const own = moved.archive.catalog.cluster;
+  await assert.rejects(chosen('newest'), /Choose the cluster.*which is a copy of the cluster/);
+  const adopt = async (): Promise<void> => {
+    await moved.uploader.adopt();
+    await moved.upload(1);
+    await moved.uploader.prune(t.signal);
+    assert.equal(moved.uploader.notice, undefined);
+  };
+  await adopt();
+  assert.deepEqual([await chosen('newest'), await chosen({ at: 1 }, own)], [own, cluster]);
+
+  // The original's return cancels the declaration, so its backups do not expire.
+  await start('production').upload(2);
+  await moved.backUp(8 * WEEK_MS);
+  await moved.uploader.prune(t.signal);
+  assert.match(moved.uploader.notice, /a copy of/);
+  await assert.rejects(chosen('newest'), /Choose the cluster/);
+  await adopt();
+  const hosts = new Set((await repository.snapshots()).map(({ hostname }) => hostname));
+  assert.deepEqual([forks, [...hosts]], [['moved'], [own]]);
+});
+
 slowTest(
-  'a moved installation continues its history, and its original does not',
+  'a snapshot that is rolled back in place leaves the later backups alone',
   LIMIT,
   async (t) => {
-    const { forks, start, copy, epochs } = await setUp(t);
-    copy('moved');
-    const moved = start('moved');
-    waitOutLease(t);
-    await send(moved, 5, t);
-    await moved.uploader.prune(t.signal);
-    assert.deepEqual([forks, await epochs(), moved.uploader.catalog.copies.length], [[], [5], 1]);
-    const original = start('production');
-    await send(original, 9, t);
-    assert.deepEqual([forks, await epochs()], [['production'], [5, 9]]);
-    assert.deepEqual(original.uploader.catalog.copies, []);
+    const { root, forks, start, production, copy, epochs } = await setUp(t);
+    copy('snapshot');
+    await send(production, 2, t);
+    cpSync(join(root, 'snapshot'), join(root, 'production'), { recursive: true });
+    const rolledBack = start('production');
+    await rolledBack.upload(9);
+    assert.deepEqual([forks, await epochs()], [['production'], [2, 9]]);
+    assert.match(rolledBack.uploader.notice, /a branch of the cluster .*rolled back/);
   },
 );
+
+slowTest('a repository that was copied along is continued, but no other one', LIMIT, async (t) => {
+  const { root, options, repository, forks, start, cluster, copy } = await setUp(
+    t,
+    'production/restic',
+  );
+  copy('staging');
+  const staging = start(
+    'staging',
+    new Repository({ ...options, location: join(root, 'staging/restic') }),
+  );
+  await staging.upload(2);
+  assert.deepEqual([forks, staging.uploader.catalog.copies.length], [[], 1]);
+  const misconfigured = start('staging', repository);
+  await misconfigured.upload(3);
+  assert.deepEqual([forks, misconfigured.archive.catalog.origin?.cluster], [['staging'], cluster]);
+});
+
+slowTest('the place that 0.6.0 recorded survives a reboot, but not a copy', LIMIT, async (t) => {
+  const { root, forks, start, copy, epochs } = await setUp(t);
+  const path = join(root, 'production/lineage.json');
+  const place = `earlier-boot,1,${statSync(join(root, 'production')).ino}`;
+  writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), place }));
+  copy('staging');
+  await start('staging').upload(66);
+  await start('production').upload(2);
+  assert.deepEqual([forks, await epochs()], [['staging'], [2, 66]]);
+});
 
 slowTest('a restart after an unconfirmed upload is no fork', LIMIT, async (t) => {
   const { root, forks, start, production, epochs } = await setUp(t);

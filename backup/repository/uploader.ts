@@ -5,6 +5,7 @@ import { type Archive, UPLOADED } from '../binlogs/archive.ts';
 import { readChanged, withRecord } from '../restore/installation-settings.ts';
 import { type Catalog, snapshotsOf } from './catalog.ts';
 import { withoutDiscarded } from './expiry.ts';
+import { Leftovers } from './leftovers.ts';
 import { Ownership } from './ownership.ts';
 import { type Archived, type Repository, findRepository } from './repository.ts';
 import { LockedError } from './restic-errors.ts';
@@ -53,7 +54,7 @@ export interface UploaderOptions {
   readonly settingsFile?: string;
   /** Whether uploaded binlogs must leave the working directory, to free space. Default: never. */
   readonly mustOffload?: () => boolean;
-  /** Called when the archive has got a new cluster ID, because another installation uses this one. */
+  /** Called when the archive has got a new cluster ID, because this one is another installation's. */
   readonly onFork?: (previous: string) => void;
 }
 
@@ -92,10 +93,12 @@ export class Uploader {
   #failure: Error | undefined;
   #pruneFailure: Error | undefined;
   readonly #ownership: Ownership;
+  readonly #leftovers: Leftovers;
 
   constructor(options: UploaderOptions) {
     this.#options = options;
     this.#uploaded = { revision: '', at: 0, catalog: lastUploaded(options) };
+    this.#leftovers = new Leftovers(options.repository, options.uploadMs);
     this.#ownership = new Ownership({
       ...options,
       leaseMs: IDLE_UPLOAD_MS + options.uploadMs + UPLOAD_MS,
@@ -106,9 +109,9 @@ export class Uploader {
     });
   }
 
-  /** Whether the repository must not be written yet, because the working directory may be a copy. */
-  get isWaiting(): boolean {
-    return this.#ownership.isWaiting;
+  /** Says that this installation is a copy, and how to declare a move. Undefined if it is none. */
+  get notice(): string | undefined {
+    return this.#ownership.notice;
   }
 
   /** The catalog as of the last successful upload. */
@@ -137,23 +140,29 @@ export class Uploader {
     return this.#failure ?? this.#pruneFailure;
   }
 
-  /** Explains why the latest prune failed. Undefined if it succeeded. */
+  /** Explains why deletions in the repository fail. Undefined while they succeed. */
   get pruneProblem(): string | undefined {
     const { message } = this.#pruneFailure ?? {};
-    return message && `Expired backups cannot be deleted, so the repository grows. ${message}`;
+    const prune =
+      message && `Expired backups cannot be deleted, so the repository grows. ${message}`;
+    return [prune, this.#leftovers.problem].filter(Boolean).join(' ') || undefined;
   }
 
   get isPruneDue(): boolean {
     return this.#uploadsToPrune <= 0;
   }
 
-  /** Uploads the archive if it has changed, or if `IDLE_UPLOAD_MS` has passed. */
-  async uploadNew(signal: AbortSignal, isForced = false): Promise<void> {
+  /**
+   * Uploads the archive if it has changed, or if `IDLE_UPLOAD_MS` has passed.
+   * @param isLast whether no later upload follows, so that this one must not be postponed
+   */
+  async uploadNew(signal: AbortSignal, isForced = false, isLast = false): Promise<void> {
     const { archive, repository, settingsFile } = this.#options;
     archive.note({
       installation: withRecord(archive.catalog, readChanged(settingsFile), Date.now()),
     });
-    if (archive.catalog.sections.length === 0 || archive.isRecovering || this.isWaiting) {
+    const isPostponed = this.#leftovers.isPausing && !isForced && !isLast;
+    if (archive.catalog.sections.length === 0 || archive.isRecovering || isPostponed) {
       this.#movedAt = performance.now();
       return;
     }
@@ -167,8 +176,9 @@ export class Uploader {
     } catch (error) {
       // Remove stale repository locks, which a killed process may have left, before the next
       // upload.
-      if (error instanceof LockedError) await repository.unlock().catch(() => undefined);
-      else if (!signal.aborted) this.#failure = error as Error;
+      const failure =
+        error instanceof LockedError ? await repository.unlock().catch((why: Error) => why) : error;
+      if (failure !== undefined && !signal.aborted) this.#failure = failure as Error;
     }
   }
 
@@ -194,6 +204,11 @@ export class Uploader {
     });
   }
 
+  /** Declares that this installation has moved. The next upload records that. @returns a summary */
+  adopt(): Promise<string> {
+    return this.#inTurn(() => this.#open().then(() => this.#ownership.adopt()));
+  }
+
   /** Call this before writing to the repository. */
   async #open(): Promise<void> {
     const { archive, repository, directory } = this.#options;
@@ -214,7 +229,9 @@ export class Uploader {
     const report = (): number => (this.#movedAt = performance.now());
     const what = { cluster: catalog.cluster, kind: 'binlogs', names: UPLOADED } as const;
     const { id } = await this.#ownership.tagged((tag) =>
-      repository.upload({ ...what, tag, directory: from, report }, signal),
+      this.#leftovers.around((onLockLeft) =>
+        repository.upload({ ...what, tag, directory: from, report, onLockLeft }, signal),
+      ),
     );
     this.#uploaded = { revision: revisionOf(catalog), at: Date.now(), catalog };
     const receipt: Receipt = { location: repository.location, catalogue: catalog };
@@ -287,8 +304,7 @@ export class Uploader {
    * pruned meanwhile. A prune would delete a new backup that is not verified yet, or move data that
    * the integrity check is about to read.
    */
-  async withoutPrune<T>(task: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-    if (this.isWaiting) await this.#ownership.endOfWait(signal);
+  async withoutPrune<T>(task: () => Promise<T>): Promise<T> {
     this.#users += 1;
     try {
       await this.#pruning?.catch(() => undefined);
@@ -300,7 +316,7 @@ export class Uploader {
   }
 
   get #mayPrune(): boolean {
-    return this.#users === 0 && this.#pruning === undefined && !this.isWaiting;
+    return this.#users === 0 && this.#pruning === undefined;
   }
 
   /** Removes expired data, unless a full backup or a check is running. Uploads continue. */
@@ -320,11 +336,14 @@ export class Uploader {
     } finally {
       this.#pruning = undefined;
     }
+    if (!signal.aborted) await this.#leftovers.notePrune(this.#pruneFailure !== undefined);
   }
 
   async #tidy(signal: AbortSignal): Promise<boolean> {
     const { archive, repository } = this.#options;
     await this.#inTurn(() => this.#ownership.confirmForPrune());
+    const expired = await this.#ownership.expiredSnapshots(this.catalog);
+    if (expired.length > 0) await this.#inTurn(() => repository.forget(expired));
     // Also keep the backups that the last uploaded catalog lists. After a failed upload, that
     // catalog can still refer to backups that have expired locally.
     const ids = [archive.catalog, this.catalog].flatMap(snapshotsOf);
@@ -361,10 +380,11 @@ function lastUploaded({ archive, repository, directory }: UploaderOptions): Cata
 }
 
 /** Leaves out the GTID sets of files and backups, which can add up to many megabytes. */
-const revisionOf = ({ sections, copies, undone, installation }: Catalog): string =>
+const revisionOf = ({ sections, copies, undone, installation, predecessors }: Catalog): string =>
   JSON.stringify([
     sections.map(({ files }) => files.map(({ name, bytes, to }) => [name, bytes, to])),
     copies.map(({ snapshot }) => snapshot),
     undone,
     installation?.at(-1)?.at,
+    predecessors,
   ]);

@@ -22,7 +22,7 @@ const BANK = installation('bank', 2);
 /** Returns the ID of the cluster that `findRestore` selects. */
 async function chosen(all: readonly Catalog[], target: Target, cluster?: string): Promise<string> {
   const repository: Pick<Repository, 'archived'> = {
-    archived: () => Promise.resolve(all.map((catalog) => ({ snapshot: '', catalog }))),
+    archived: () => Promise.resolve(all.map((catalog) => ({ snapshot: catalog.cluster, catalog }))),
   };
   const { archived } = await findRestore(repository as Repository, target, cluster);
   return archived.catalog.cluster;
@@ -41,4 +41,20 @@ test('a restore selects the named cluster, or the only one whose backups cover t
   const there = /The repository contains: shop \(1970-01-02T00:00:00Z/;
   await assert.rejects(chosen([SHOP, BANK], 'newest'), there);
   await assert.rejects(chosen([SHOP], 'newest', 'bank'), there, 'not silently another one');
+});
+
+test('a restore selects a copy only by name, and follows a declared move', async () => {
+  const origin = { cluster: 'shop', at: DAY, isElsewhere: true };
+  const staging = { ...installation('staging', 3), origin };
+  const refusal = /staging \(.*\), which is a copy of the cluster shop, started elsewhere/;
+  await assert.rejects(chosen([SHOP, staging], 'newest'), refusal);
+  await assert.rejects(chosen([SHOP, staging], { at: 3 * DAY }), refusal);
+  await assert.rejects(chosen([{ ...SHOP, copies: [] }, staging], 'newest'), refusal);
+  assert.equal(await chosen([SHOP, staging], { at: DAY }), 'shop');
+  assert.equal(await chosen([SHOP, staging], 'newest', 'staging'), 'staging');
+
+  const moved = { ...installation('moved', 2), predecessors: [{ origin, snapshot: 'shop' }] };
+  assert.equal(await chosen([SHOP, moved], 'newest'), 'moved');
+  assert.equal(await chosen([SHOP, moved], { at: DAY }, 'moved'), 'shop');
+  await assert.rejects(chosen([SHOP, moved, staging], 'newest'), /has moved to the cluster moved/);
 });

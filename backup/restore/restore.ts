@@ -34,6 +34,7 @@ import {
 } from '../repository/catalog.ts';
 import type { Archived, Repository } from '../repository/repository.ts';
 import { DamagedError } from '../repository/restic-errors.ts';
+import { originOf, predecessorsOf, relationsOf, withoutMoved } from '../repository/succession.ts';
 import { type EventsMode, holdEvents } from './held-events.ts';
 import { type CutBinlogs, cutBinlogs, replay } from './replay.ts';
 import { pauseRestoredMigration } from './restored-migration.ts';
@@ -109,7 +110,8 @@ export async function hasBackupBefore(
 }
 
 /**
- * Selects the named cluster, or else the only cluster whose backups cover the recovery target.
+ * Selects the named cluster, or else the only cluster whose backups cover the recovery target. A
+ * cluster includes those that have moved to it. A copy is selected only by name.
  * @throws Problem if there is no backup, or UsageError that lists the available clusters
  */
 function choose(found: readonly Archived[], cluster: string | undefined, target: Target): Archived {
@@ -121,17 +123,18 @@ function choose(found: readonly Archived[], cluster: string | undefined, target:
       { code: 'BACKUP_NOT_FOUND' },
     );
   }
-  const named = all.filter(({ catalog }) => [undefined, catalog.cluster].includes(cluster));
-  // If the user named a cluster, or the repository has only one, select that cluster even if its
-  // backups do not cover the recovery target. The caller can then report which time ranges are
-  // restorable.
-  const able =
-    named.length === 1
-      ? named
-      : named.filter(({ catalog }) => plansFor(catalog, target).length > 0);
-  const [only] = able;
-  if (only !== undefined && able.length === 1) return only;
-  const each = all.map((one) => `${one.catalog.cluster} (${momentsOf(one)})`);
+  const own = found.find(({ catalog }) => catalog.cluster === cluster);
+  const history = own === undefined ? [] : [own, ...predecessorsOf(own.catalog, found)];
+  const named = all.filter((one) => cluster === undefined || history.includes(one));
+  const able = named.filter(({ catalog }) => plansFor(catalog, target).length > 0);
+  // A single cluster is selected even if its backups do not cover the recovery target. The caller
+  // can then report which time ranges are restorable.
+  const [only, ...others] = withoutMoved(able.length > 0 ? able : named);
+  const isClear = only && (cluster !== undefined || originOf(only.catalog, found) === undefined);
+  if (isClear && others.length === 0) return only;
+  const each = all.map((one) =>
+    [`${one.catalog.cluster} (${momentsOf(one)})`, ...relationsOf(one, found)].join(', which is '),
+  );
   throw new UsageError(
     'Choose the cluster to restore with --cluster (on Kubernetes, restore.cluster). The ' +
       `repository contains: ${each.join('; ')}.`,

@@ -1,18 +1,19 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { Archive } from '../../../backup/binlogs/archive.ts';
-import { startCli, stdoutOf } from '../../../harness/cli.ts';
+import { runCli, startCli, stdoutOf } from '../../../harness/cli.ts';
 import { temporaryDirectory } from '../../../harness/directory.ts';
 import { TestStack } from '../../../harness/testing/stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
+import { storedSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 
 const clusterOf = ({ dataDir }: TestStack): string =>
   Archive.read(join(pathsIn(dataDir).backup, 'archive')).cluster;
 
 slowTest(
-  "a copy that runs beside production leaves production's backups alone",
+  "a disaster recovery restores a copy's rows only after it was declared a move",
   { timeout: 600_000 },
   async (t) => {
     const root = temporaryDirectory('holdfast-copied-');
@@ -21,8 +22,9 @@ slowTest(
     t.after(production.discard);
     await production.start();
     await production.query('CREATE DATABASE shop');
-    await production.query('CREATE TABLE shop.orders (id INT PRIMARY KEY)');
-    await production.until('a backup', ({ backup }) => typeof backup?.provenAt === 'string');
+    await production.query('CREATE TABLE shop.orders (id CHAR(10) PRIMARY KEY)');
+    await production.query("INSERT INTO shop.orders VALUES ('production')");
+    await production.output('backup');
     await production.stop();
     const cluster = clusterOf(production);
     cpSync(production.dataDir, join(root, 'staging'), { recursive: true });
@@ -30,25 +32,43 @@ slowTest(
     const staging = await TestStack.create({ env, dataDir: join(root, 'staging') });
     t.after(staging.discard);
     await staging.start();
-    await staging.query('DROP TABLE shop.orders');
-    await production.start();
-    await production.query('INSERT INTO shop.orders VALUES (7)');
+    await staging.query("UPDATE shop.orders SET id = 'staging'");
     await staging.output('backup');
-    assert.match(await staging.output('events', '--json'), /BACKUP_FORKED/);
-    assert.deepEqual([clusterOf(production), clusterOf(staging) === cluster], [cluster, false]);
-    await Promise.all([staging.stop(), production.stop()]);
+    const copyOf = new RegExp(`is a copy of the cluster ${cluster}`);
+    const [status, list] = [await staging.output('status'), await staging.output('backup', 'list')];
+    t.diagnostic(status + list);
+    assert.match(status, new RegExp(`${copyOf.source}.*npx holdfast backup adopt`));
+    assert.match(list, new RegExp(`^Cluster ${clusterOf(staging)} ${copyOf.source}`, 'm'));
 
-    mkdirSync(join(root, 'disk/lost+found'), { recursive: true });
-    symlinkSync('disk', join(root, 'link'));
-    const restored = await TestStack.create({
-      dataDir: join(root, 'link'),
-      env: { HOLDFAST_DATABASE_ONLY: 'true' },
-    });
-    t.after(restored.kill);
-    const restore = ['restore', '--of', production.dataDir, '--data', restored.dataDir];
-    assert.match((await startCli(restore, env).ended).stderr, /Choose the cluster/);
-    await stdoutOf(startCli([...restore, '--cluster', cluster], env));
-    await restored.start();
-    assert.deepEqual(await restored.query('SELECT id FROM shop.orders'), ['7']);
+    // As on a new site, only the repository and its password are known.
+    const BACKUP_PASSWORD = storedSecrets(pathsIn(production.dataDir).secrets)['backup'] ?? '';
+    const kept = { ...env, BACKUP_PASSWORD };
+    const restore = ['restore', '--of', join(root, 'lost'), '--data', join(root, 'link')];
+    const restoredRows = async (...options: readonly string[]): Promise<readonly string[]> => {
+      for (const name of ['link', 'disk'])
+        rmSync(join(root, name), { recursive: true, force: true });
+      mkdirSync(join(root, 'disk/lost+found'), { recursive: true });
+      symlinkSync('disk', join(root, 'link'));
+      await stdoutOf(startCli([...restore, ...options], kept));
+      const restored = await TestStack.create({
+        dataDir: join(root, 'link'),
+        env: { HOLDFAST_DATABASE_ONLY: 'true' },
+      });
+      t.after(restored.kill);
+      await restored.start();
+      const rows = await restored.query('SELECT id FROM shop.orders');
+      await restored.kill();
+      return rows;
+    };
+    const { code, stderr } = await runCli(restore, kept);
+    t.diagnostic(stderr);
+    assert.notEqual(code, 0);
+    assert.match(stderr, new RegExp(`Choose the cluster.*${copyOf.source}`));
+    assert.deepEqual(await restoredRows('--cluster', cluster), ['production']);
+
+    t.diagnostic(await staging.output('backup', 'adopt'));
+    assert.doesNotMatch(await staging.output('status'), copyOf);
+    await staging.stop();
+    assert.deepEqual(await restoredRows(), ['staging']);
   },
 );

@@ -2,6 +2,7 @@ import type { PrivateMysqld } from '../../../backup/private-mysqld.ts';
 import type { Target } from '../../../backup/repository/catalog.ts';
 import type { Repository } from '../../../backup/repository/repository.ts';
 import { MissingError } from '../../../backup/repository/restic-errors.ts';
+import { withoutMoved } from '../../../backup/repository/succession.ts';
 import {
   type PlannedRestore,
   findRestore,
@@ -125,7 +126,8 @@ export async function isUnannounced(
 async function refuseAmbiguity(repositories: readonly Repository[]): Promise<void> {
   for (const repository of repositories) {
     const archived = await repository.archived();
-    if (archived.filter(({ catalog }) => catalog.copies.length > 0).length <= 1) continue;
+    if (withoutMoved(archived.filter(({ catalog }) => catalog.copies.length > 0)).length <= 1)
+      continue;
     throw new UsageError(
       `${repository.location} contains several clusters. Name one for each shard, in shard ` +
         'order, with --cluster ID0,ID1,…; npx holdfast backup list shows the IDs.',

@@ -4,6 +4,7 @@ import { Archive } from '../../../backup/binlogs/archive.ts';
 import { endLeftMysqld } from '../../../backup/private-mysqld.ts';
 import { targetOf } from '../../../backup/repository/catalog.ts';
 import { Lineage } from '../../../backup/repository/lineage.ts';
+import { predecessorsOf } from '../../../backup/repository/succession.ts';
 import { type EventsMode, HELD_EVENTS_NOTE } from '../../../backup/restore/held-events.ts';
 import {
   type PlannedRestore,
@@ -183,8 +184,9 @@ async function refuseFork({ repository, archived }: PlannedRestore, of: string):
   const archive = join(backup, 'archive');
   const { cluster } = archived.catalog;
   if (!Archive.isIn(archive)) return;
-  const snapshots =
-    Archive.read(archive).cluster === cluster ? await repository.uploadsOf(cluster) : [];
+  const own = Archive.read(archive);
+  if (predecessorsOf(own, [archived]).length > 0) return;
+  const snapshots = own.cluster === cluster ? await repository.uploadsOf(cluster) : [];
   // Read after the listing, because a running backup process records each upload before it begins.
   const lineage = new Lineage(backup);
   if (!lineage.hasLeft(cluster) && !lineage.isForked(snapshots)) return;
