@@ -11,7 +11,13 @@ import type { Inspection } from '../decide/inspection.ts';
 import { responding, type MemberStatus } from '../decide/observation.ts';
 import { whyNotWipe } from '../decide/wipe.ts';
 import { killBusyApplier } from '../mysql/applier.ts';
-import { clone, hasRunXa, isDonorBusy } from '../mysql/clone.ts';
+import {
+  clone,
+  hasRunXa,
+  isCollationMismatch,
+  isDonorBusy,
+  matchCollation,
+} from '../mysql/clone.ts';
 import { whyNotClone } from './check-clone.ts';
 import { controlOf, type Context, type Rejoining } from './context.ts';
 import { pollDurableCopies } from './durable-copies.ts';
@@ -96,6 +102,9 @@ async function donorsFor(
   return pickDonors({ members, recipient: member, primary, primaryStatus, usesXa });
 }
 
+const isEmpty = ({ before }: Reseeding): boolean =>
+  before.row === undefined && before.executed.size === 0;
+
 /**
  * Checks the donors (the members to clone from) in order, until one can be cloned. Skips the check
  * if the recipient is empty, because a failed clone then loses nothing.
@@ -103,7 +112,7 @@ async function donorsFor(
  * @throws MustWaitError if all donors fail the check
  */
 async function unfitDonors(context: Context, task: Reseeding): Promise<readonly string[]> {
-  if (task.before.row === undefined && task.before.executed.size === 0) return [];
+  if (isEmpty(task)) return [];
   // Check that the member can be wiped before running the slow checks of the donors (the members to
   // clone from). If the member cannot be wiped, failing early matters, because commits on the
   // primary may be waiting for this member's acknowledgments.
@@ -128,7 +137,15 @@ async function cloneFrom(context: Context, task: Reseeding, donor: string): Prom
   const lost = channels.map((name) => `, which removes its replication channel ${name}`).join('');
   journal.note('RESEED_STARTED', `Re-seeding ${member} with a clone of ${donor}${lost}`);
   const report = (text: string): void => task.report(`cloning from ${donor}: ${text}`);
-  await clone(controlOf(context, member), controlOf(context, donor).address, { clock, report });
+  const [recipient, source] = [controlOf(context, member), controlOf(context, donor)];
+  try {
+    await clone(recipient, source.address, { clock, report });
+  } catch (error) {
+    // The options of a restored backup are part of the data, so an empty member lacks them.
+    if (!isEmpty(task) || !isCollationMismatch(error)) throw error;
+    await matchCollation(recipient, source);
+    await clone(recipient, source.address, { clock, report });
+  }
   return donor;
 }
 

@@ -147,6 +147,18 @@ const isEndOfServer = (error: unknown): boolean =>
   (/Connection lost|ECONNRESET|EPIPE/.test(error.message) ||
     ('errno' in error && error.errno === ER_RESTART_SERVER_FAILED));
 
+/** Whether CLONE refused to begin, because the members differ in their default collation. */
+export const isCollationMismatch = (error: unknown): boolean =>
+  /Configuration (?:character_set|collation)_server/.test((error as Error).message);
+
+/** Gives a recipient its donor's default collation and character set, until it restarts. */
+export async function matchCollation(control: MemberControl, donor: MemberControl): Promise<void> {
+  const [row] = await donor.inOwnSession((session) =>
+    session.query('SELECT @@global.collation_server AS name', QUICK_MS),
+  );
+  await control.run('SET GLOBAL collation_server = ?', QUICK_MS, [row?.['name']]);
+}
+
 /** Whether the donor refused because it is already serving another clone. */
 export const isDonorBusy = (error: unknown): boolean =>
   errnoOf(error) === ER_CLONE_DONOR && /\b3634\b/.test((error as Error).message);
