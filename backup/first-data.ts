@@ -29,7 +29,13 @@ import { type Target, stateBefore } from './repository/catalog.ts';
 import { Repository } from './repository/repository.ts';
 import { HELD_EVENTS_NOTE } from './restore/held-events.ts';
 import { readChanged } from './restore/installation-settings.ts';
-import { announcement, carryOut, findRestore, hasBackupBefore } from './restore/restore.ts';
+import {
+  announcement,
+  carryOut,
+  findRestore,
+  hasBackupBefore,
+  type Restored,
+} from './restore/restore.ts';
 import { settingsReport } from './restore/settings-report.ts';
 
 const SETTINGS = {
@@ -58,11 +64,12 @@ const SETTINGS = {
     "JSON file with this installation's settings",
     '',
   ),
-  optional: textSetting(
-    'RESTORE_OPTIONAL',
-    'yes for a further shard, which may have been added after the recovery target',
+  firstRepository: textSetting(
+    'RESTORE_FIRST_REPOSITORY',
+    "for a further shard, the repository of shard 0, which has the installation's settings",
     '',
   ),
+  firstCluster: textSetting('RESTORE_FIRST_CLUSTER', 'ID of the cluster in that repository', ''),
 } as const;
 
 const POLL_MS = 1000;
@@ -124,20 +131,20 @@ async function restore(config: Config): Promise<void> {
   // Delete the files of an earlier attempt, to free the disk space that this attempt needs.
   rmSync(directory.root, { recursive: true, force: true });
   const { mysqld, restic } = await backupPrograms();
-  const repository = new Repository({
-    restic,
-    location,
-    password,
-    cacheDir: join(directory.root, 'cache'),
-  });
-  if (
-    config.optional === 'yes' &&
-    !(await hasBackupBefore(repository, targetOf(config), cluster))
-  ) {
+  const access = { restic, password, cacheDir: join(directory.root, 'cache') };
+  const repository = new Repository({ ...access, location });
+  const { firstRepository, firstCluster } = config;
+  // A further shard may have been added after the recovery target.
+  if (firstRepository !== '' && !(await hasBackupBefore(repository, targetOf(config), cluster))) {
     rmSync(directory.root, { recursive: true, force: true });
     return print(`This shard starts empty: ${location} has no backup up to the recovery target.`);
   }
   const planned = await findRestore(repository, targetOf(config), cluster);
+  const first = new Repository({ ...access, location: firstRepository });
+  const firstShard =
+    firstRepository === ''
+      ? undefined
+      : (await findRestore(first, targetOf(config), firstCluster || undefined)).archived.catalog;
   for (const line of announcement(planned)) print(line);
   let lastStep = '';
   const report = (what: string): void => {
@@ -148,16 +155,16 @@ async function restore(config: Config): Promise<void> {
   const { signal } = new AbortController();
   const passwords = readPasswords(config.passwords);
   const notes: string[] = [];
-  const onRestored = (at: number, holdsEvents: boolean): void => {
+  const onRestored = ({ holdsEvents, ...restored }: Restored): void => {
     const present = readChanged(config.settingsFile);
-    if (present !== undefined)
-      notes.push(...settingsReport(planned.archived.catalog, at, present, 'kubernetes'));
+    if (present !== undefined) notes.push(...settingsReport(restored, present, 'kubernetes'));
     if (holdsEvents)
       notes.push(HELD_EVENTS_NOTE.replace('holdfast', 'holdfast --target kubernetes'));
   };
   const events = (['hold', 'run'] as const).find((mode) => mode === config.events);
   const member = { name, directory };
-  print(await carryOut(planned, { member, passwords, mysqld, events, onRestored, report, signal }));
+  const place = { member, passwords, mysqld, events, firstShard, onRestored, report, signal };
+  print(await carryOut(planned, place));
   for (const line of notes) print(line);
   if (hasLowerCaseNames(directory.data)) print(LOWER_CASE_NOTE);
   renameSync(directory.data, memberDirectory(volume).data);

@@ -3,6 +3,7 @@ import { test, type TestContext } from 'node:test';
 import { removeNamespace } from '../charts-ts/testing/namespace.ts';
 import { assignUserIds, ONE_PROJECT, whyNoAssignedIds } from '../charts-ts/testing/user-ids.ts';
 import { makeAuthority } from '../common/security/certificate.ts';
+import { kubernetesStack } from '../platform/kubernetes/running-stack.ts';
 import { IMAGE, Installation, MYSQL_ONLY } from '../testing/kubernetes/fixtures/installation.ts';
 import { backupSecret, startS3Pod } from './testing/s3-pod.ts';
 
@@ -12,6 +13,7 @@ const STORE = 'holdfast-backup-store';
 const AUTHORITY = makeAuthority();
 const ACCOUNT = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'cloud' } };
 const COUNT = 'SELECT COUNT(*), MAX(id) FROM ledger';
+const OPTIONS = `SELECT @@global.sql_mode, @@global.time_zone, @@global.collation_server`;
 const STEP = { timeoutMs: 120_000 };
 const fixedIds = whyNoAssignedIds();
 
@@ -40,6 +42,14 @@ function write(installation: Installation, ...ids: readonly number[]): Promise<v
   return installation.until(sql, () => installation.query(sql).then(() => true), 3000);
 }
 
+/** Recreates the backup pod, and waits until it has uploaded. @returns what status says of its origin */
+async function originAfterRestart(installation: Installation): Promise<string> {
+  await installation.restart('statefulset/backup');
+  await installation.backedUp();
+  const { backup } = await kubernetesStack(installation.namespace).status();
+  return backup?.origin ?? 'none';
+}
+
 test('a backup restores a dropped table into a new installation, which runs independently of the original installation', async (t) => {
   t.after(() => removeNamespace(STORE));
   const repository = startS3Pod(STORE, IMAGE, AUTHORITY);
@@ -47,7 +57,9 @@ test('a backup restores a dropped table into a new installation, which runs inde
     t,
     'backup',
     `backup.repository=${repository}`,
-    'mysql.config.sql_mode=TRADITIONAL',
+    'mysql.config.sql_mode=NO_ZERO_DATE',
+    'mysql.config.default_time_zone=Europe/Berlin',
+    'mysql.config.collation_server=utf8mb4_bin',
   );
   await old.untilStatus('A verified backup', ({ backup }) => typeof backup?.provenAt === 'string');
 
@@ -68,9 +80,16 @@ test('a backup restores a dropped table into a new installation, which runs inde
   assert.equal(await restored.query(COUNT), '6\t6\n');
 
   const log = await restored.run(['logs', 'mysql-0', '-c', 'restore'], STEP);
-  assert.match(log, /^mysql:\n {2}config:\n {4}sql_mode: TRADITIONAL[^]*events are held/m);
+  assert.match(log, /^ {2}sql_mode = "NO_ZERO_DATE"[^]*events are held/m);
   await restored.untilStatus('Held events', ({ operator }) => operator?.eventsHeld === true);
   assert.match(await restored.holdfast('resume', '--events'), /are released/);
+
+  // A restore of the namespace's objects, as by Velero, gives the ServiceAccount a new UID.
+  assert.equal(await originAfterRestart(old), 'none');
+  await old.run(['delete', 'serviceaccount', 'cloud'], STEP);
+  await old.run(['create', 'serviceaccount', 'cloud'], STEP);
+  assert.match(await originAfterRestart(old), /is a copy of.*-n holdfast-backup backup adopt/);
+  assert.match(await old.holdfast('backup', 'adopt'), /has adopted the backups/);
 
   await old.holdfast('restore', 'table', 'holdfast.ledger', '--before', mistake);
   assert.equal(await old.query(COUNT), '6\t6\n');
@@ -83,4 +102,5 @@ test('a backup restores a dropped table into a new installation, which runs inde
   await restored.healthy();
   await restored.holdfast('switchover', 'mysql-0');
   assert.equal(await restored.query(COUNT), '7\t7\n');
+  assert.equal(await restored.query(OPTIONS), 'NO_ZERO_DATE\tEurope/Berlin\tutf8mb4_bin\n');
 });

@@ -53,11 +53,11 @@ test('an additional shard has its own MySQL, operator and backups', () => {
   assert.equal(backup['BACKUP_REPOSITORY'], 's3:https://store/bucket/shard-2');
   const restores = ['holdfast', 'holdfast-shard-1', 'holdfast-shard-2']
     .map((namespace) => variablesOf(named(objects, `${namespace}/StatefulSet/mysql`), 'restore'))
-    .map((env) => [env['RESTORE_CLUSTER'], env['RESTORE_OPTIONAL']]);
+    .map((env) => [env['RESTORE_CLUSTER'], env['RESTORE_FIRST_CLUSTER']]);
   assert.deepEqual(restores, [
     ['a', undefined],
-    ['b', 'yes'],
-    ['', 'yes'],
+    ['b', 'a'],
+    ['', 'a'],
   ]);
 });
 

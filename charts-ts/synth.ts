@@ -79,7 +79,10 @@ const filesOf = (
     ...operator(settings, isSharded ? shard : undefined, gatewayVariables(installation, shard)),
     ...(shard > 0 ? [] : [maintenance(settings)]),
   ],
-  '50-mysql': [...mysql(settings, shard > 0), ...backup(settings)],
+  '50-mysql': [
+    ...mysql(settings, shard > 0 ? installation.restore : undefined),
+    ...backup(settings),
+  ],
   '55-gateway': shard > 0 ? [] : gateway(settings),
   '60-redis': redis(settings),
   '70-web': web(settings),

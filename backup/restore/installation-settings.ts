@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isTree } from '../../config/tree.ts';
 import type { Catalog, Changed, SettingsRecord } from '../repository/catalog.ts';
 
-/* Stores an installation's settings with its backups, so that a restore can report differences. */
+/* Stores an installation's settings with its backups, so that a restore can apply or report them. */
 
 const OPTIONS = 'mysql.config';
 /** These say where an installation and its backups are, so a restored one is expected to differ. */
@@ -40,3 +40,11 @@ export function withRecord(
   const first = installation.findLastIndex((record) => record.at <= oldest);
   return [...installation.slice(Math.max(first, 0)), { at, values }];
 }
+
+/** Returns the settings at a time (Unix ms). Undefined for the backups of releases up to 0.5.0. */
+export const settingsAt = ({ installation }: Catalog, at: number): Changed | undefined =>
+  (installation?.findLast((record) => record.at <= at) ?? installation?.[0])?.values;
+
+/** Returns the MySQL option that a setting's path names, or '' if it names none. */
+export const optionOf = (path: string): string =>
+  path.startsWith(`${OPTIONS}.`) ? path.slice(OPTIONS.length + 1).replace(/^loose_/, '') : '';

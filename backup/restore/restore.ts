@@ -21,6 +21,8 @@ import {
   startPrivateMysqld,
 } from '../private-mysqld.ts';
 import {
+  type Catalog,
+  type Changed,
   type Plan,
   type Target,
   gapText,
@@ -36,8 +38,10 @@ import type { Archived, Repository } from '../repository/repository.ts';
 import { DamagedError } from '../repository/restic-errors.ts';
 import { originOf, predecessorsOf, relationsOf, withoutMoved } from '../repository/succession.ts';
 import { type EventsMode, holdEvents } from './held-events.ts';
+import { settingsAt } from './installation-settings.ts';
 import { type CutBinlogs, cutBinlogs, replay } from './replay.ts';
 import { pauseRestoredMigration } from './restored-migration.ts';
+import { keepOptions, type RestoredOptions } from './restored-options.ts';
 
 /*
  * Plans and performs a restore. It is called from platform/local/backup/restore.ts locally, and
@@ -164,6 +168,15 @@ export function announcement({ archived, plan, target }: PlannedRestore): readon
 
 const mega = (bytes: number): string => `${(bytes / 1e6).toFixed(0)} MB`;
 
+/** What a restore has decided besides the rows. */
+export interface Restored {
+  /** The installation's settings at the recovery point, if the backup has a record of them. */
+  readonly settings: Changed | undefined;
+  /** The MySQL options that the new installation has by default. */
+  readonly options: RestoredOptions;
+  readonly holdsEvents: boolean;
+}
+
 /** The destination and options of a restore. */
 export interface Place {
   /** The member to restore into. Its cluster must never have been started. */
@@ -175,8 +188,9 @@ export interface Place {
   readonly bufferPoolMiB?: number;
   /** Default: `hold` after a point-in-time recovery. */
   readonly events?: EventsMode | undefined;
-  /** Called with the time that the restore has reached (Unix ms), and with what it has held. */
-  readonly onRestored?: (at: number, holdsEvents: boolean) => void;
+  /** For a further shard, the catalog of shard 0. Only that one records the settings. */
+  readonly firstShard?: Catalog | undefined;
+  readonly onRestored?: (restored: Restored) => void;
   /** Reads the restored data, before its temporary server stops. */
   readonly inspect?: (server: PrivateMysqld) => Promise<void>;
   readonly report: (text: string) => void;
@@ -247,9 +261,11 @@ async function restoreFiles(planned: PlannedRestore, place: Place): Promise<CutB
     await introduce(server, planned, place);
     await pauseRestoredMigration(server.query);
     const holdsEvents = await holdEvents(server, planned.target, place.events);
+    const recorded = settingsAt(place.firstShard ?? catalog, timeOf(planned.target, binlogs));
+    const options = await keepOptions(server, recorded);
     await place.inspect?.(server);
     await server.stop();
-    place.onRestored?.(timeOf(planned.target, binlogs), holdsEvents);
+    place.onRestored?.({ settings: recorded, options, holdsEvents });
   } catch (error) {
     await server.kill();
     signal.throwIfAborted();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { comparable, withRecord } from './installation-settings.ts';
+import { comparable, settingsAt, withRecord } from './installation-settings.ts';
 import { settingsReport } from './settings-report.ts';
 
 const first = comparable({
@@ -16,8 +16,10 @@ const catalog = {
   ],
 };
 
+const restoredAt = (at: number, options = {}) => ({ settings: settingsAt(catalog, at), options });
+
 test('prints the settings of the recovery point that this platform has, as YAML', () => {
-  assert.deepEqual(settingsReport(catalog, 19, { logLevel: 'debug' }, 'local').slice(2), [
+  assert.deepEqual(settingsReport(restoredAt(19), { logLevel: 'debug' }, 'local').slice(2), [
     'mysql:',
     '  config:',
     '    sql_mode: ""',
@@ -25,11 +27,21 @@ test('prints the settings of the recovery point that this platform has, as YAML'
     '',
     'Set here, but not in the backup: logLevel.',
   ]);
-  assert.match(settingsReport(catalog, 19, {}, 'kubernetes').join('\n'), /size: 9Gi/);
-  assert.deepEqual(settingsReport(catalog, 20, {}, 'local'), [
+  assert.match(settingsReport(restoredAt(19), {}, 'kubernetes').join('\n'), /size: 9Gi/);
+  assert.deepEqual(settingsReport(restoredAt(20), {}, 'local'), [
     "The settings are the same as the backup's.",
   ]);
-  assert.match(settingsReport({}, 20, {}, 'local').join(), /no record of its settings/);
+  const unrecorded = { settings: settingsAt({}, 20), options: {} };
+  assert.match(settingsReport(unrecorded, {}, 'local').join(), /no record of its settings/);
+});
+
+test('an option of the backup is reported as applied, unless the user sets another value', () => {
+  const linesWith = (present) =>
+    settingsReport(restoredAt(19, { sql_mode: '' }), present, 'local').filter((line) =>
+      line.includes('sql_mode'),
+    );
+  assert.deepEqual(linesWith({}), ['  sql_mode = ""']);
+  assert.deepEqual(linesWith({ 'mysql.config.sql_mode': 'ANSI' }), ['    sql_mode: ""']);
 });
 
 test('records only changes, and drops the records before the oldest backup', () => {

@@ -4,7 +4,10 @@ import { printable } from '../../common/terminal/printable.ts';
 import { appliesTo, fieldAt, MYSQL_CONFIG } from '../../config/fields.ts';
 import type { Platform } from '../../config/kinds.ts';
 import { setAt, type Tree } from '../../config/tree.ts';
-import type { Catalog, Changed } from '../repository/catalog.ts';
+import type { Changed } from '../repository/catalog.ts';
+import { optionOf } from './installation-settings.ts';
+import type { Restored } from './restore.ts';
+import { notOverridden } from './restored-options.ts';
 
 function yamlOf(entries: readonly (readonly [string, unknown])[]): readonly string[] {
   const tree: Tree = {};
@@ -18,13 +21,9 @@ function yamlOf(entries: readonly (readonly [string, unknown])[]): readonly stri
   return stringify(tree, { lineWidth: 0 }).trimEnd().split('\n');
 }
 
-/**
- * Describes how the settings at the recovery point differ from the present ones.
- * @param at the recovery point (Unix ms)
- */
+/** Describes which settings of the recovery point apply, and how the others differ from the present ones. */
 export function settingsReport(
-  { installation }: Catalog,
-  at: number,
+  { settings: values, options }: Pick<Restored, 'settings' | 'options'>,
   present: Changed,
   platform: Platform,
 ): readonly string[] {
@@ -32,15 +31,20 @@ export function settingsReport(
     const field = fieldAt(path);
     return field !== undefined && appliesTo(field, platform);
   };
-  const { values } = installation?.findLast((record) => record.at <= at) ?? installation?.[0] ?? {};
   if (values === undefined)
     return ['This backup has no record of its settings. Compare mysql.config with your own copy.'];
-  const isSame = (path: string): boolean => isDeepStrictEqual(values[path], present[path]);
+  const kept = new Map(notOverridden(options, Object.keys(present).map(optionOf)));
+  const isSame = (path: string): boolean =>
+    kept.has(optionOf(path)) || isDeepStrictEqual(values[path], present[path]);
   const missing = Object.entries(values).filter(([path]) => applies(path) && !isSame(path));
   const added = Object.keys(present).filter((path) => applies(path) && !(path in values));
   const intro =
     'The backup had other settings. To use them, merge this into holdfast.yaml or the Helm values:';
   const lines = [
+    ...(kept.size === 0
+      ? []
+      : ["The backup's MySQL options apply, until mysql.config sets others:"]),
+    ...[...kept].map(([name, value]) => `  ${name} = "${value}"`),
     ...(missing.length === 0 ? [] : [intro, '', ...yamlOf(missing), '']),
     ...(added.length === 0 ? [] : [`Set here, but not in the backup: ${added.join(', ')}.`]),
   ];

@@ -223,11 +223,12 @@ const STATE_PATH = '/etc/holdfast-state';
  * The init containers and volumes that restore a backup into the first MySQL pod of a new
  * installation, before mysqld starts. The containers skip the restore if the cluster has ever had
  * data.
+ * @param ofFirstShard undefined for shard 0 itself
  */
 export function restoring(
   settings: Settings,
   data: V1VolumeMount,
-  isFurtherShard: boolean,
+  ofFirstShard: Settings['restore'] | undefined,
 ): { readonly initContainers: V1Container[]; readonly volumes: V1Volume[] } {
   const {
     restore: { repository, until, cluster, events },
@@ -247,7 +248,12 @@ export function restoring(
       variable('RESTORE_UNTIL', until),
       variable('RESTORE_EVENTS', events),
       variable('RESTORE_CLUSTER', cluster.split(',')[0] ?? ''),
-      ...(isFurtherShard ? [variable('RESTORE_OPTIONAL', 'yes')] : []),
+      ...(ofFirstShard === undefined
+        ? []
+        : [
+            variable('RESTORE_FIRST_REPOSITORY', ofFirstShard.repository),
+            variable('RESTORE_FIRST_CLUSTER', ofFirstShard.cluster.split(',')[0] ?? ''),
+          ]),
     ],
     volumeMounts: [data, PASSWORDS_MOUNT, { name: 'state', mountPath: STATE_PATH }],
   });

@@ -229,8 +229,8 @@ const containerOf = (settings: Settings): V1Container => ({
 
 const DATA_MOUNT: V1VolumeMount = { name: 'data', mountPath: '/var/lib/mysql' };
 
-function podOf(settings: Settings, isFurtherShard: boolean): V1PodSpec {
-  const { initContainers, volumes } = restoring(settings, DATA_MOUNT, isFurtherShard);
+function podOf(settings: Settings, ofFirstShard?: Settings['restore']): V1PodSpec {
+  const { initContainers, volumes } = restoring(settings, DATA_MOUNT, ofFirstShard);
   return {
     ...podBasics(settings, 'mysql', USER),
     ...identityOf(settings.restore).spec,
@@ -253,7 +253,7 @@ function podOf(settings: Settings, isFurtherShard: boolean): V1PodSpec {
   };
 }
 
-const statefulSet = (settings: Settings, isFurtherShard: boolean): Manifest =>
+const statefulSet = (settings: Settings, ofFirstShard?: Settings['restore']): Manifest =>
   ({
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
@@ -278,7 +278,7 @@ const statefulSet = (settings: Settings, isFurtherShard: boolean): Manifest =>
             'kubectl.kubernetes.io/default-container': 'mysql',
           },
         },
-        spec: withMemberHosts(podOf(settings, isFurtherShard)),
+        spec: withMemberHosts(podOf(settings, ofFirstShard)),
       },
       persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain', whenScaled: 'Retain' },
       volumeClaimTemplates: [claim('data', 'mysql', settings.mysql.storage)],
@@ -286,7 +286,7 @@ const statefulSet = (settings: Settings, isFurtherShard: boolean): Manifest =>
   }) satisfies V1StatefulSet;
 
 /** The MySQL StatefulSet, and the Services for the primary and the replicas. */
-export function mysql(settings: Settings, isFurtherShard = false): readonly Manifest[] {
+export function mysql(settings: Settings, ofFirstShard?: Settings['restore']): readonly Manifest[] {
   const sql = servicePort('mysql', PORTS.mysql);
   const inRole = (role: string) => ({ [LABELS.role]: role, [LABELS.inService]: 'yes' });
   return [
@@ -300,6 +300,6 @@ export function mysql(settings: Settings, isFurtherShard = false): readonly Mani
     }),
     service('mysql', [sql], { name: ROLE_SERVICES.replicas, selector: inRole('replica') }),
     disruptionBudget('mysql'),
-    statefulSet(settings, isFurtherShard),
+    statefulSet(settings, ofFirstShard),
   ];
 }

@@ -123,6 +123,11 @@ series_fits() {
   echo "$series" >"$volume/series"
 }
 
+write_options() {
+  printf '[mysqld]\n%s\n%s' "$(restored_options "${MYSQL_OPTIONS:-}")" "${MYSQL_OPTIONS:-}" \
+    >"$run/options.cnf"
+}
+
 prepare() {
   release_reserve_for_start
   series_fits && put_broken_data_aside && choose_name_case "${MYSQL_OPTIONS:-}" || return 1
@@ -130,7 +135,11 @@ prepare() {
   rm -rf "$volume/tmp"
   mkdir "$volume/tmp" || return 1
   [ -e "$data" ] || initialise || return 1
-  accounts >"$run/accounts.sql" || return 1
+  write_options || return 1
+  (
+    : "${MYSQL_DEFAULT_ZONE_SQL:=$(restored_zone "${MYSQL_OPTIONS:-}")}"
+    accounts
+  ) >"$run/accounts.sql" || return 1
   # A killed mysqld leaves the lock. The next one would respect it if another process has the pid.
   rm -f "$run/mysqld.sock" "$run/mysqld.sock.lock"
   rewind "$POD_NAME"
@@ -292,7 +301,7 @@ run_mysqld() {
 }
 
 write_client_settings || { say "writing $run failed"; exit 1; }
-printf '[mysqld]\n%s' "${MYSQL_OPTIONS:-}" >"$run/options.cnf" || exit 1
+write_options || exit 1
 rm -f "$run/output" "$run/silent" "$run/results"
 mkfifo "$run/output" "$run/silent" "$run/results" || exit 1
 : >"$slow_log"

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { startupText } from '../../backup/restore/restored-options.ts';
 import { ROOT } from '../../common/paths.ts';
 import { run } from '../../common/system/run.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
@@ -38,6 +39,39 @@ test('a pod logs the release of its reserve, and publishes the new free space', 
     stdout: '32768\n',
     stderr: 'has a full volume, so it has deleted the file reserve-running\n',
   });
+});
+
+/** Prepares a start on existing data, and prints the options and the time zone that mysqld gets. */
+const PREPARE = `set -u
+  volume=$1 run=$1 POD_NAME=mysql-0
+  . "$2/files.sh"
+  ${FUNCTIONS}
+  for step in release_reserve_for_start series_fits rewind prepare_start; do eval "$step() { :; }"; done
+  accounts() { echo "\${MYSQL_DEFAULT_ZONE_SQL:-}"; }
+  prepare && grep -h -e '^[a-z]' -e '^SET GLOBAL' "$run/options.cnf" "$run/accounts.sql"`;
+
+test("a pod starts with a restored backup's options, and mysql.config overrides them", async () => {
+  const volume = temporaryDirectory('holdfast-pod-');
+  mkdirSync(join(volume, 'data/holdfast_operator'), { recursive: true });
+  const text = startupText({
+    collation_server: 'utf8mb4_bin',
+    default_time_zone: 'Asia/Tokyo',
+    sql_mode: 'ANSI',
+  });
+  writeFileSync(
+    join(volume, 'data/holdfast_operator/restored_options.ibd'),
+    `\0\xff${text}\0`,
+    'latin1',
+  );
+  const argv = ['bash', '--posix', '-c', PREPARE, 'bash', volume, join(ROOT, 'servers/mysql')];
+  const linesWith = async (env: Record<string, string>): Promise<string[]> =>
+    (await run(argv, { env })).stdout.trim().split('\n');
+  const restored = ['loose_collation_server = "utf8mb4_bin"', 'loose_sql_mode = "ANSI"'];
+  assert.deepEqual(await linesWith({}), [...restored, "SET GLOBAL time_zone = 'Asia/Tokyo';"]);
+  const zone = "SET GLOBAL time_zone = 'UTC';";
+  assert.deepEqual(await linesWith({ MYSQL_DEFAULT_ZONE_SQL: zone }), [...restored, zone]);
+  const own = ['character_set_server = "latin1"', 'default_time_zone = "+01:00"', 'sql_mode = ""'];
+  assert.deepEqual(await linesWith({ MYSQL_OPTIONS: own.join('\n') }), [restored[1], ...own]);
 });
 
 for (const victim of ['mysqld', 'the script'] as const) {

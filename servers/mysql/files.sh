@@ -284,6 +284,28 @@ drop_old_binlogs() {
 # The second one is for macOS.
 links_changed_size() { stat -c '%h %Z %s %n' "$@" 2>/dev/null || stat -f '%l %c %z %N' "$@"; }
 
+# --- the MySQL options of a restored backup (see backup/restore/restored-options.ts) ---
+
+# CLONE copies only tables, and mysqld needs the options before it can run a query. So they are read
+# from the file of their table, whose only row never changes.
+restored_lines() {
+  table_file=$data/holdfast_operator/restored_options.ibd
+  [ ! -e "$table_file" ] || LC_ALL=C grep -a "^holdfast-$1 " "$table_file" | cut -d ' ' -f 2-
+}
+
+# restored_options OPTIONS: prints the lines of my.cnf that precede OPTIONS, those of mysql.config.
+restored_options() {
+  case $1 in
+    # mysqld does not start with a collation of another character set.
+    *character_set_server* | *collation_server*)
+      restored_lines option | sed '/^loose_character_set_server /d; /^loose_collation_server /d' ;;
+    *) restored_lines option ;;
+  esac
+}
+
+# restored_zone OPTIONS: prints the statements for a named time zone, unless OPTIONS have an offset.
+restored_zone() { case $1 in *default_time_zone*) ;; *) restored_lines zone ;; esac }
+
 # --- in a pod: lower_case_table_names (see name-case.ts) ---
 
 lower_case_mark='lower-case-table-names'

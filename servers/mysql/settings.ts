@@ -32,6 +32,8 @@ export interface SharedSettings extends Resources {
 export interface MemberSettings extends SharedSettings {
   /** The user's own MySQL options, from the `mysql.config` setting. */
   readonly config?: UserOptions;
+  /** The lines with the options of a restored backup, which `config` overrides. */
+  readonly restoredOptions?: string;
   readonly port: number;
   readonly adminPort: number;
   /** Unique among the members; 1 to 4294967295. */
@@ -179,7 +181,7 @@ ${slowLog === undefined ? '' : slowLogOptions(slowLog)}`;
  * @param uid the user that starts mysqld; root (0) requires the option `user = root`
  */
 export function renderSettings(settings: MemberSettings, uid: number | undefined): string {
-  const { port, adminPort, serverId, host } = settings;
+  const { port, adminPort, serverId, host, restoredOptions = '' } = settings;
   return `# Overwritten at each start. Set options with mysql.config in holdfast.yaml.
 [mysqld]
 bind_address = 127.0.0.1
@@ -191,5 +193,5 @@ init_file = ../accounts.sql
 ${uid === 0 ? 'user = root\n' : ''}server_id = ${serverId}
 report_host = ${host}
 report_port = ${port}
-${sharedSettings(settings)}${renderOptions(settings.config ?? {})}`;
+${sharedSettings(settings)}${restoredOptions}${renderOptions(settings.config ?? {})}`;
 }

@@ -7,6 +7,7 @@ import { runOnFiles } from './files.ts';
 import { initFile } from './init-file.ts';
 import { initializeMember, type Initialization } from './initialize.ts';
 import { wantsLowerCaseNames } from './name-case.ts';
+import { renderOptions } from './options.ts';
 import { releaseReserveForStart, volumeMiBOf } from './reserve.ts';
 import { type Peers, rewindMember } from './rewind.ts';
 import { renderSettings, type MemberSettings } from './settings.ts';
@@ -48,13 +49,22 @@ export async function prepareMember(member: MemberStart): Promise<PreparedMember
   const lowerCaseNames = wantsLowerCaseNames(settings.config);
   const released = await releaseReserveForStart(directory);
   const initialized = await initializeMember({ ...member, lowerCaseNames });
+  const env = { OPTIONS: renderOptions(settings.config ?? {}) };
+  const restored = async (what: 'options' | 'zone'): Promise<string> => {
+    const { lines } = await runOnFiles(directory, `restored_${what} "$OPTIONS"`, { env });
+    return lines.map((line) => `${line}\n`).join('');
+  };
+  const [restoredOptions, restoredZone] = await Promise.all([
+    restored('options'),
+    restored('zone'),
+  ]);
   const statements = initFile({
     accounts: accountStatements(passwords),
-    defaultZone: defaultZoneStatements(settings.config),
+    defaultZone: defaultZoneStatements(settings.config) || restoredZone,
   });
   try {
     const text = renderSettings(
-      { volumeMiB: volumeMiBOf(directory.root), ...settings },
+      { volumeMiB: volumeMiBOf(directory.root), restoredOptions, ...settings },
       process.getuid?.(),
     );
     writeFileSync(directory.settings, text, { mode: 0o600 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { BEHAVIOR, IRRELEVANT, LIMITS, MINOR } from '../../../common/mysql/known-variables.ts';
 import { differencesOf } from './differences.ts';
-import { BEHAVIOR, IRRELEVANT, LIMITS, MINOR } from './known-variables.ts';
 
 const CASES: readonly (readonly [name: string, there: string, here: string, kind?: string])[] = [
   ['block_encryption_mode', 'aes-256-cbc', 'aes-128-ecb', 'behavior'],

@@ -1,5 +1,3 @@
-import { whyRefused } from '../../../config/mysql-options.ts';
-import type { Variables } from '../subject.ts';
 import {
   BEHAVIOR,
   CAPACITIES,
@@ -9,7 +7,9 @@ import {
   MINOR,
   POLICIES,
   ZERO_IS_UNLIMITED,
-} from './known-variables.ts';
+} from '../../../common/mysql/known-variables.ts';
+import { whyRefused } from '../../../config/mysql-options.ts';
+import type { Variables } from '../subject.ts';
 
 export interface Difference {
   /**

@@ -1,9 +1,9 @@
+import { anyOf } from '../../../common/mysql/known-variables.ts';
 import { quoted } from '../../../common/sql/quote.ts';
 import type { MigrationSession } from '../../session.ts';
 import { type Finding, found, incompatible, note } from '../finding.ts';
 import { readable } from '../remedies.ts';
 import type { Inspection } from '../subject.ts';
-import { anyOf } from './known-variables.ts';
 
 /** Extensions that only administrators use, or whose use another check finds. */
 const IRRELEVANT = anyOf(`clone *group_replication* rpl_semi_sync_* thread_pool tp_* *telemetry

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Archive } from '../../../backup/binlogs/archive.ts';
 import { endLeftMysqld } from '../../../backup/private-mysqld.ts';
-import { targetOf } from '../../../backup/repository/catalog.ts';
+import { type Catalog, targetOf } from '../../../backup/repository/catalog.ts';
 import { Lineage } from '../../../backup/repository/lineage.ts';
 import { predecessorsOf } from '../../../backup/repository/succession.ts';
 import { type EventsMode, HELD_EVENTS_NOTE } from '../../../backup/restore/held-events.ts';
@@ -58,6 +58,7 @@ interface Job extends ShardSource {
   /** The new data directory, under its temporary name. */
   readonly partial: string;
   readonly events: EventsMode | undefined;
+  readonly firstShard: Catalog;
   /** Collects what to print at the end. */
   readonly notes: string[];
   readonly signal: AbortSignal;
@@ -85,6 +86,7 @@ export async function restore(options: Options): Promise<number> {
       clusters,
       partial,
       events,
+      firstShard: first.archived.catalog,
       notes,
       signal: interruption(),
     });
@@ -141,7 +143,7 @@ async function restoreShards(first: PlannedRestore, job: Job): Promise<void> {
 async function restoreShard(
   shard: number,
   planned: PlannedRestore,
-  { partial, repositories, events, notes, signal }: Job,
+  { partial, repositories, events, firstShard, notes, signal }: Job,
 ): Promise<number | undefined> {
   for (const line of announcement(planned)) print(line);
   const dataDir = shardDirectory(partial, shard);
@@ -160,10 +162,10 @@ async function restoreShard(
       member: { name: FIRST, directory: memberOf(dataDir) },
       passwords: readSecrets(secrets).mysql,
       events,
-      onRestored: (at, holdsEvents) => {
+      firstShard,
+      onRestored: ({ holdsEvents, ...restored }) => {
         const present = changedSettings(loadLocalConfig());
-        if (shard === 0)
-          notes.push(...settingsReport(planned.archived.catalog, at, present, 'local'));
+        if (shard === 0) notes.push(...settingsReport(restored, present, 'local'));
         if (holdsEvents && !notes.includes(HELD_EVENTS_NOTE)) notes.push(HELD_EVENTS_NOTE);
       },
       inspect: async (server) => {

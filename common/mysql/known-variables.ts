@@ -1,6 +1,6 @@
 /*
- * What is known about global variables. A difference in one that is in none of these lists is
- * reported as incompatible, and is never proposed for holdfast.yaml.
+ * What is known about global variables. If one is in none of these lists, a migration reports a
+ * difference in it as incompatible, and never proposes it for holdfast.yaml.
  */
 
 export const words = (list: string): readonly string[] => list.trim().split(/\s+/);
