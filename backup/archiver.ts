@@ -26,6 +26,7 @@ import { DamagedError } from './repository/restic-errors.ts';
 import { Uploader, type UploaderOptions } from './repository/uploader.ts';
 import { isWorthCopying, workLimits } from './space/limits.ts';
 import { SpaceMonitor } from './space/monitor.ts';
+import { Quota } from './space/quota.ts';
 import { isOutOfSpace, Reclaimer } from './space/reclaimer.ts';
 import type { BackupView, VolumeView } from './status.ts';
 
@@ -50,8 +51,12 @@ export interface ArchiverOptions
   readonly access: Access;
   readonly programs: { readonly mysqld: Program; readonly mysqlbinlog: Program | undefined };
   readonly repository: Repository;
-  /** Absolute path of the working directory for the archive and for full backups in progress. */
+  /** Absolute path of the working directory, which has the archive. */
   readonly directory: string;
+  /** The directory for full backups in progress, on the same volume. Default: `directory`. */
+  readonly scratch?: string;
+  /** Set for the built-in repository: its size limit, or 0 for a tenth of the disk. */
+  readonly builtInMiB?: number | undefined;
   /** The delay between the end of one upload and the start of the next. */
   readonly uploadMs: number;
   /** Called to log each event. */
@@ -67,6 +72,7 @@ export class Archiver {
   readonly #archive: Archive;
   readonly #follower: Follower;
   readonly #uploader: Uploader;
+  readonly #quota: Quota | undefined;
   readonly #space: SpaceMonitor;
   readonly #reclaimer: Reclaimer;
   readonly #retries: Retries;
@@ -87,7 +93,7 @@ export class Archiver {
   #damagedAt = 0;
 
   constructor(options: ArchiverOptions) {
-    const { members, access, directory } = options;
+    const { members, access, directory, builtInMiB: limitMiB } = options;
     const { mysqld, mysqlbinlog } = options.programs;
     this.#options = options;
     const archive = Archive.open(join(directory, 'archive'), mysqld.version);
@@ -102,9 +108,12 @@ export class Archiver {
     });
     const { location } = options.repository;
     this.#uploader = uploader;
-    this.#space = new SpaceMonitor({ directory, location, archive, say });
-    this.#reclaimer = new Reclaimer({ location, archive, uploader, say });
-    this.#follower = new Follower({ archive, members, access, mysqlbinlog, say });
+    const quota = limitMiB === undefined ? undefined : new Quota({ location, archive, limitMiB });
+    const whyPaused = (): string | undefined => quota?.whyFull(this.#copying !== undefined);
+    this.#quota = quota;
+    this.#space = new SpaceMonitor({ directory, location, archive, quota, say });
+    this.#reclaimer = new Reclaimer({ location, archive, uploader, quota, say });
+    this.#follower = new Follower({ archive, members, access, mysqlbinlog, whyPaused, say });
   }
 
   /** Starts the loops that archive binlogs, upload them, and take full backups when due. */
@@ -212,12 +221,14 @@ export class Archiver {
   }
 
   get #copyDirectory(): string {
-    return join(this.#options.directory, 'copy');
+    return join(this.#options.scratch ?? this.#options.directory, 'copy');
   }
 
   /** Local binlogs are kept while the repository may be corrupt, because they can repair it. */
   get #mustOffload(): boolean {
     if (this.#problems.has('check')) return false;
+    // The built-in repository is on the same disk, so local copies would only take space.
+    if (this.#quota !== undefined) return true;
     const { offloadBelow } = workLimits(this.#archive.catalog);
     return isOutOfSpace(this.#copyFailure) || freeBytes(this.#options.directory) < offloadBelow;
   }
@@ -336,6 +347,7 @@ export class Archiver {
       mysqld: programs.mysqld,
       archive,
       follower: this.#follower,
+      quota: this.#quota,
       directory: this.#copyDirectory,
       signal,
       report: (text) => {

@@ -1,7 +1,9 @@
+import { BUILT_IN_VARIABLE } from '../common/deployment/kubernetes.ts';
 import { MEMBERS_SETTING } from '../common/mysql/members.ts';
 import {
   type Config,
   integer,
+  type Parse,
   port,
   readConfig,
   MYSQL_CA_SETTING,
@@ -9,6 +11,7 @@ import {
   secretSetting,
   textSetting,
 } from '../config/environment.ts';
+import { builtInPassword, builtInPaths } from './built-in.ts';
 
 const SETTINGS = {
   host: textSetting('HOST', 'listen address of the status and metrics endpoints', '127.0.0.1'),
@@ -21,12 +24,13 @@ const SETTINGS = {
   servicePassword: passwordSetting('service'),
   replicationPassword: passwordSetting('replication'),
   ca: MYSQL_CA_SETTING,
-  repository: textSetting(
-    'BACKUP_REPOSITORY',
-    'location of the backup repository: a directory, s3:… or sftp:…',
-  ),
-  password: secretSetting('BACKUP_PASSWORD', 'password of the backup repository'),
-  directory: textSetting(
+  builtInMiB: {
+    variable: BUILT_IN_VARIABLE,
+    parse: integer({ min: 0, max: Number.MAX_SAFE_INTEGER }) as Parse<number | undefined>,
+    fallback: undefined,
+    meaning: 'selects the built-in repository, with this size limit; 0 for a tenth of the disk',
+  },
+  scratch: textSetting(
     'BACKUP_FOLDER',
     'working directory for archived binary logs and for full backups in progress',
   ),
@@ -49,12 +53,29 @@ const SETTINGS = {
   ),
 } as const;
 
+const CONFIGURED = {
+  repository: textSetting(
+    'BACKUP_REPOSITORY',
+    'location of the backup repository: a directory, s3:… or sftp:…',
+  ),
+  password: secretSetting('BACKUP_PASSWORD', 'password of the backup repository'),
+} as const;
+
 /** Settings of the backup process. */
-export type BackupConfig = Config<typeof SETTINGS>;
+export type BackupConfig = Config<typeof SETTINGS & typeof CONFIGURED> & {
+  /** The directory with the binlog archive and the state. It is `scratch`, or inside it. */
+  readonly directory: string;
+};
 
 /**
- * Reads all settings.
+ * Reads all settings, and the password of the built-in repository if that is selected.
  * @throws ConfigError that lists every invalid setting
  */
-export const backupConfig = (env: Readonly<Record<string, string | undefined>>): BackupConfig =>
-  readConfig(SETTINGS, env);
+export function backupConfig(env: Readonly<Record<string, string | undefined>>): BackupConfig {
+  const config = readConfig(SETTINGS, env);
+  const { scratch, builtInMiB } = config;
+  if (builtInMiB === undefined)
+    return { ...config, ...readConfig(CONFIGURED, env), directory: scratch };
+  const { directory, location } = builtInPaths(scratch);
+  return { ...config, directory, repository: location, password: builtInPassword(scratch) };
+}

@@ -23,6 +23,7 @@ const {
   directory,
   repository: location,
   password,
+  builtInMiB,
 } = backupConfig(environment());
 
 async function openRepository(): Promise<Repository> {
@@ -31,7 +32,9 @@ async function openRepository(): Promise<Repository> {
 }
 
 const REMEDY =
-  'create a new installation with restore.until set to its GTID (see docs/guides/backup.md)';
+  builtInMiB === undefined
+    ? 'create a new installation with restore.until set to its GTID (see docs/guides/backup.md)'
+    : 'see "Restore on Kubernetes" in docs/guides/backup.md';
 
 type Options = Readonly<Record<string, unknown>>;
 

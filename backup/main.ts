@@ -7,6 +7,7 @@
  * - follow.ts, stream.ts, archive.ts: binlog streaming and the local archive
  * - copy.ts, verify.ts: full backups by CLONE, and their test restore
  * - uploader.ts, repository.ts, catalog.ts: uploads, the repository and its restorable ranges
+ * - built-in.ts: the repository that is used unless another one is configured
  * - space/: the free space of the working directory and of a local repository
  * - restore.ts, commands/: restores and the `holdfast backup` commands, run by other processes
  */
@@ -44,6 +45,8 @@ async function main(config: BackupConfig): Promise<void> {
     programs,
     repository,
     access: { service, replication, encryption: encryptionBy(ca), caFile },
+    scratch: config.scratch,
+    builtInMiB: config.builtInMiB,
     settingsFile: config.settingsFile,
     cloneMiBPerSecond: config.cloneMiBPerSecond,
     uploadMs: config.uploadSeconds * 1000,

@@ -63,6 +63,6 @@ test(
     const { out, error } = kubectl(['apply', '--server-side', '-f', '-'], workloads);
     kubectl(['delete', '-f', '-'], workloads);
     assert.equal(error, '');
-    assert.equal(out.match(/serverside-applied/g)?.length, 8);
+    assert.equal(out.match(/serverside-applied/g)?.length, 9);
   },
 );

@@ -57,7 +57,7 @@ test('a new installation can omit the claims of Redis, but an existing one canno
   const claiming = without.filter(({ spec }) => spec?.volumeClaimTemplates);
   assert.deepEqual(
     claiming.map(({ metadata }) => metadata.name),
-    ['mysql'],
+    ['mysql', 'backup'],
   );
   assert.match(forbiddenChanges(objectsOf(), without).join(), /^create.redisClaims: [^:]*$/);
   assert.match(forbiddenChanges(without, objectsOf()).join(), /^create.redisClaims: [^:]*$/);

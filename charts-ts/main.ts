@@ -12,7 +12,7 @@
 import { mkdirSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { parseAllDocuments } from 'yaml';
-import { APP, LABELS, SECRET } from '../common/deployment/kubernetes.ts';
+import { APP, LABELS, SECRET, WORKLOADS } from '../common/deployment/kubernetes.ts';
 import { virtualIpNamespace } from '../common/deployment/virtual-ip-pods.ts';
 import { diskProblem } from '../common/errors/problem.ts';
 import { EXIT, pathFrom, print } from '../common/terminal/command.ts';
@@ -22,6 +22,7 @@ import { exposureWarnings } from '../config/sections/api.ts';
 import { gatewayWarnings } from '../config/sections/gateway.ts';
 import { movedWarnings, refuseChanges } from './changes.ts';
 import { apiRemovalHint, isForApi } from './database-only.ts';
+import type { Manifest } from './objects.ts';
 import { FIRST_FILES, writeManifests } from './synth.ts';
 
 interface SynthOptions extends Sources {
@@ -68,6 +69,7 @@ export async function synth(options: SynthOptions): Promise<number> {
   if (all.databaseOnly && previous.some(isForApi)) print(apiRemovalHint(all.namespace));
   const hasVirtualIp = all.edge.virtualIp.enabled && !all.databaseOnly;
   if (!hasVirtualIp && previous.some(isKind('DaemonSet'))) print(removalHint(all.namespace));
+  if (!all.backup.enabled && previous.some(isBackup)) print(backupHint(all.namespace));
   if (!all.create.namespace && previous.some(isKind('Namespace')))
     print(namespaceWarning(all.namespace));
   if (!all.create.networkPolicies && previous.some(isKind('NetworkPolicy')))
@@ -79,6 +81,13 @@ const isKind =
   (kind: string) =>
   (manifest: unknown): boolean =>
     (manifest as { readonly kind?: string } | null)?.kind === kind;
+
+const isBackup = (manifest: unknown): boolean =>
+  isKind('StatefulSet')(manifest) && (manifest as Manifest).metadata?.name === WORKLOADS.backup;
+
+const backupHint = (namespace: string): string =>
+  'The backup pod is no longer in the manifests, and kubectl apply does not remove it. Run this, ' +
+  `also in the namespace of each further shard: kubectl -n ${namespace} delete statefulset,service ${WORKLOADS.backup}`;
 
 const namespaceWarning = (namespace: string): string =>
   `The Namespace ${namespace} is no longer in the manifests. If you apply with pruning (kubectl ` +

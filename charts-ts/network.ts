@@ -208,8 +208,9 @@ export const connectionsFor = ({
         } as const,
       ]
     : []),
-  ...(backup.repository === '' ? [] : [...names('backup'), ...BACKUP_CONNECTIONS]),
-  ...toRepository('backup', backup),
+  ...(backup.enabled
+    ? [...names('backup'), ...BACKUP_CONNECTIONS, ...toRepository('backup', backup)]
+    : []),
   ...toRepository('mysql', restore),
 ];
 

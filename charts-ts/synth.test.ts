@@ -187,6 +187,7 @@ test('a changed setting rolls out only the pods that use it', () => {
     'operator',
     'maintenance',
     'mysql',
+    'backup',
     'gateway',
     'web',
   ]);

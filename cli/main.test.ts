@@ -192,7 +192,7 @@ test('holdfast reset requires confirmation, and refuses to delete a directory th
     cli(['reset', '--data', data, ...args]);
   openDataDirectory(data);
   const confirmationError =
-    `This deletes all data in ${data}. Standard input is not a terminal, ` +
+    `This deletes all data and built-in backups in ${data}. Standard input is not a terminal, ` +
     'so add --yes to confirm.\nError code: CONFIRMATION_REQUIRED\n';
   assert.deepEqual(await reset(), [EXIT.failed, '', confirmationError]);
   assert.equal(existsSync(data), true);

@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text as readText } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { asEnvironment, freeConfig } from '../harness/cli.ts';
+import { asEnvironment, DEFAULT_BACKUPS, freeConfig } from '../harness/cli.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
+import { SLOW, waitFor } from '../harness/wait.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 
@@ -37,6 +38,22 @@ function clone(): string {
   return directory;
 }
 
+async function checkDroppedTable(holdfast: (command: string) => Promise<string>): Promise<void> {
+  const printed = async (command: string, pattern: RegExp): Promise<string> => {
+    let found: string | undefined;
+    const isPrinted = async (): Promise<boolean> =>
+      (found = pattern.exec(await holdfast(command))?.[0]) !== undefined;
+    await waitFor(`${pattern}`, isPrinted, { ...SLOW, everyMs: 1000 });
+    return found ?? '';
+  };
+  await printed('status', /^healthy[^]*^backup: last full.*\nBackups are on the same site/m);
+  const sql = (text: string): Promise<string> => holdfast(`mysql -u root shop -Ne '${text}'`);
+  await sql('CREATE TABLE sale (id INT KEY); INSERT INTO sale VALUES (3), (4); DROP TABLE sale');
+  const gtid = await printed('backup changes --from 2020-01-01T00:00Z', /\S+(?= {2}DROP TABLE)/);
+  await holdfast(`restore table shop.sale --before ${gtid}`);
+  assert.equal(await sql('SELECT SUM(id) FROM sale'), '7\n');
+}
+
 const LIMIT = { timeout: 175_000 };
 
 test("the README's commands succeed in a fresh clone", LIMIT, async (context) => {
@@ -48,7 +65,12 @@ test("the README's commands succeed in a fresh clone", LIMIT, async (context) =>
     join(directory, '.curlrc'),
     `connect-to = "localhost:8000:localhost:${config.httpPort}"\n`,
   );
-  const env = { ...process.env, ...asEnvironment(config), CURL_HOME: directory };
+  const env = {
+    ...process.env,
+    ...asEnvironment(config),
+    ...DEFAULT_BACKUPS,
+    CURL_HOME: directory,
+  };
   const options = { cwd: directory, env, detached: true } as const;
   const [start, client = '', kill = '', reset = '', drill = '', ...untested] = blocks();
   assert.deepEqual(untested, []);
@@ -102,6 +124,11 @@ test("the README's commands succeed in a fresh clone", LIMIT, async (context) =>
       assert.equal(servers.size, 2);
     },
   );
+
+  await context.test('a dropped table is restored, although no backup was set up', async () => {
+    assert.match(output, /^Backups are on the same site/m);
+    await checkDroppedTable((command) => run(`node cli/main.ts ${command}`));
+  });
 
   const report = await run(drill);
   assert.match(report, /^HTTP\/1\.1 201 /m);

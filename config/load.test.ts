@@ -58,7 +58,7 @@ test('holdfast.yaml applies to the local stack only if its `platforms` key lists
     );
 });
 
-test('an empty BACKUP_REPOSITORY variable disables backups configured in .env or holdfast.yaml', () => {
+test('an empty BACKUP_REPOSITORY variable overrides the repository in .env or holdfast.yaml', () => {
   const files = {
     'holdfast.yaml': BOTH + PRODUCTION,
     '.env': 'HOLDFAST_BACKUP_REPOSITORY=/a\nBACKUP_REPOSITORY=/b',

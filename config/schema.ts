@@ -175,10 +175,15 @@ const edge = section({
 });
 
 const backup = section({
+  enabled: flag(true, { description: 'Takes full backups, and archives the binary log.' }),
   repository: text('', {
     description:
-      'The restic repository, such as `s3:https://SERVER/BUCKET`; locally also a directory or `sftp:…`. Empty disables backups.',
+      'The restic repository, such as `s3:https://SERVER/BUCKET`; locally also a directory or `sftp:…`. Empty: the built-in repository, on the same site as the database.',
     variable: 'BACKUP_REPOSITORY',
+  }),
+  builtInMiB: integer(0, [0, 1024 * MAX_MIB], {
+    description:
+      'Size limit of the built-in repository of each shard, MiB. 0: a tenth of the disk locally, and half of `backup.storage` on Kubernetes.',
   }),
   password: text('', {
     description:
@@ -197,7 +202,7 @@ const backup = section({
   }),
   storage: expandableStorage(
     '8Gi',
-    'binary logs until they are uploaded, and one copy of the data during a full backup',
+    'the built-in repository, binary logs until they are uploaded, and one copy of the data during a full backup',
   ),
   serviceAccount: objectName(
     'ServiceAccount',

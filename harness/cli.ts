@@ -27,12 +27,16 @@ export interface RunningCli {
   readonly ended: Promise<Ended>;
 }
 
-/** Returns the ports as environment variables, and disables backups even if `.env` enables them. */
+/** Returns the ports as environment variables, and turns backups off, whatever `.env` says. */
 export const asEnvironment = ({ httpPort, basePort }: Topology): Record<string, string> => ({
   PORT: String(httpPort),
   HOLDFAST_BASE_PORT: String(basePort),
   BACKUP_REPOSITORY: '',
+  HOLDFAST_BACKUP_ENABLED: 'false',
 });
+
+/** Added to {@link asEnvironment}, this restores the default: backups to the built-in repository. */
+export const DEFAULT_BACKUPS = { HOLDFAST_BACKUP_ENABLED: '' } as const;
 
 /**
  * Starts a CLI command in its own process group.
@@ -44,9 +48,12 @@ export function startCli(
   env: Readonly<Record<string, string>> = {},
   main: string = MAIN,
 ): RunningCli {
+  // Naming a repository turns the backups on again.
+  const hasRepository =
+    Boolean(env['BACKUP_REPOSITORY']) || args.some((one) => /^backup\.repository=./.test(one));
   const child = spawn(process.execPath, [main, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...process.env, ...env },
+    env: { ...process.env, ...env, ...(hasRepository && DEFAULT_BACKUPS) },
     detached: true,
   });
   const texts = { stdout: '', stderr: '' };

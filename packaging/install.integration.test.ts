@@ -53,7 +53,11 @@ const project = lazy(async () => {
 /** Starts a stack, checks the API and the dashboard, runs `meanwhile`, and stops the stack. */
 async function checkStart(
   t: TestContext,
-  { cwd, holdfast, start = `${holdfast} start` }: { cwd: string; holdfast: string; start?: string },
+  {
+    cwd,
+    holdfast,
+    start = `HOLDFAST_BACKUP_ENABLED=false ${holdfast} start`,
+  }: { cwd: string; holdfast: string; start?: string },
   meanwhile?: (env: Record<string, string>) => Promise<void>,
 ): Promise<void> {
   const base = await reservePorts();
@@ -234,7 +238,7 @@ slowTest(
   LONG,
   async (t) => {
     const installed = await install('quick-start', await tarball(), 'local');
-    await checkStart(t, installed, (env) =>
+    await checkStart(t, { ...installed, start: `${installed.holdfast} start` }, (env) =>
       checkQuickStart(installed.cwd, installed.holdfast, env),
     );
   },

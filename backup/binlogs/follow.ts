@@ -47,6 +47,8 @@ export interface FollowerOptions {
   readonly members: readonly MemberAddress[];
   readonly access: Access;
   readonly mysqlbinlog: Program | undefined;
+  /** Archiving pauses while this returns a cause and its remedy. */
+  readonly whyPaused?: () => string | undefined;
   /** Records an event for the log and the status. */
   readonly say: (code: BackupEventCode, text: string) => void;
 }
@@ -134,6 +136,8 @@ export class Follower {
     const ms = performance.now() - this.#completeAt;
     if (ms < INCOMPLETE_MS) return undefined;
     const { directory } = this.#options.archive;
+    const pause = this.#options.whyPaused?.();
+    if (pause !== undefined) return `Binary log archiving is paused because ${pause}`;
     if (saysDiskFull(this.#lastError) || this.#isDiskFull) {
       return (
         `Binary log archiving is paused because the disk of ${directory} is full. Free disk ` +
@@ -151,7 +155,8 @@ export class Follower {
    * the threshold leaves enough space for them to restart.
    */
   get #isDiskFull(): boolean {
-    return freeBytes(this.#options.archive.directory) < LEAST_FREE_BYTES.later;
+    const { archive, whyPaused } = this.#options;
+    return freeBytes(archive.directory) < LEAST_FREE_BYTES.later || whyPaused?.() !== undefined;
   }
 
   /**

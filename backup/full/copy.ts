@@ -12,6 +12,7 @@ import type { Copy } from '../repository/catalog.ts';
 import type { Repository } from '../repository/repository.ts';
 import type { ReplaySettings } from '../restore/replay-settings.ts';
 import { executedOn } from '../restore/replay.ts';
+import type { Quota } from '../space/quota.ts';
 import { cloneAnyReplica, type CloneOptions } from './clone.ts';
 import { guardMemory } from './memory-guard.ts';
 import { verifyBackup } from './verify.ts';
@@ -25,6 +26,7 @@ const MIN_FREE_BYTES = 2 * LEAST_FREE_BYTES.later;
 export interface CopyOptions extends CloneOptions {
   readonly archive: Archive;
   readonly repository: Repository;
+  readonly quota?: Quota | undefined;
 }
 
 /**
@@ -92,9 +94,11 @@ const mega = (bytes: unknown): string => (Number(bytes ?? 0) / 1e6).toFixed(0);
  * Checks that the backup fits on the disk. The disk must never fill up, because the MySQL members
  * may also use it.
  */
-async function checkDiskSpace({ follower, access, directory, signal }: CopyOptions): Promise<void> {
-  const needed =
-    (await sizeOf({ member: follower.replica.member, access, signal })) + HEADROOM_BYTES;
+async function checkDiskSpace(options: CopyOptions): Promise<void> {
+  const { follower, access, directory, quota, signal } = options;
+  const bytes = await sizeOf({ member: follower.replica.member, access, signal });
+  await quota?.admit(bytes);
+  const needed = bytes + HEADROOM_BYTES;
   const disk = dirname(directory);
   const free = freeBytes(disk);
   if (free >= needed) return;

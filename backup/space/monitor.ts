@@ -4,6 +4,7 @@ import type { BackupEventCode } from '../events.ts';
 import type { VolumeView } from '../status.ts';
 import { repositoryLimits, type Volume, workLimits } from './limits.ts';
 import { volumeOf } from './measure.ts';
+import type { Quota } from './quota.ts';
 import { reconcileWorkReserve } from './reserve.ts';
 import { repositoryWarning, workWarning } from './warnings.ts';
 
@@ -18,6 +19,8 @@ export interface MonitorOptions {
   /** The repository's location. Only a local directory is monitored. */
   readonly location: string;
   readonly archive: Archive;
+  /** Takes the place of the repository's volume. */
+  readonly quota?: Quota | undefined;
   readonly say: (code: BackupEventCode, text: string) => void;
 }
 
@@ -45,7 +48,7 @@ export class SpaceMonitor {
 
   /** Call this periodically. Never rejects. */
   async poll(state: { readonly isCopying: boolean; readonly uploadsFail: boolean }): Promise<void> {
-    const { directory, location, archive } = this.#options;
+    const { directory, location, archive, quota } = this.#options;
     if (state.uploadsFail !== this.#uploadsFailed) this.#describedAt.delete('work');
     this.#uploadsFailed = state.uploadsFail;
     await reconcileWorkReserve(directory);
@@ -57,17 +60,19 @@ export class SpaceMonitor {
         volume: work,
         // A full backup in progress uses the room that the limit is meant to keep for it.
         warnBelow: state.isCopying ? undefined : workLimits(archive.catalog).warnBelow,
-        describe: () => workWarning(directory, work, state.uploadsFail),
+        describe: () => workWarning(this.#options, work, state.uploadsFail),
       });
     }
-    const volume = isAbsolute(location) ? await volumeOf(location) : undefined;
+    const volume = isAbsolute(location)
+      ? await (quota?.measure() ?? volumeOf(location))
+      : undefined;
     if (volume === undefined) return void this.#views.delete('repository');
     await this.#record({
       name: 'repository',
       path: location,
-      volume,
+      volume: { ...volume, freeBytes: Math.max(0, volume.freeBytes) },
       warnBelow: state.isCopying ? undefined : repositoryLimits(archive.catalog, volume).warnBelow,
-      describe: () => repositoryWarning(location, volume),
+      describe: async () => quota?.warning ?? (await repositoryWarning(location, volume)),
     });
   }
 

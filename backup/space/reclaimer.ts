@@ -8,6 +8,7 @@ import { dispensableCopy } from '../repository/expiry.ts';
 import type { ReclaimSteps, Uploader } from '../repository/uploader.ts';
 import { FULL_BYTES, isWorthShrinking, repositoryLimits, type Volume } from './limits.ts';
 import { bytesIn, repositoryBytes, volumeOf } from './measure.ts';
+import type { Quota } from './quota.ts';
 import { indexRoom, keepRepositoryReserve, releaseReserve, RESERVE } from './reserve.ts';
 
 /** The delay after an attempt that had nothing left to delete, failed, or shows no effect yet. */
@@ -22,6 +23,8 @@ export interface ReclaimerOptions {
   readonly location: string;
   readonly archive: Archive;
   readonly uploader: Uploader;
+  /** Takes the place of the repository's volume. */
+  readonly quota?: Quota | undefined;
   readonly say: (code: BackupEventCode, text: string) => void;
 }
 
@@ -79,7 +82,7 @@ export class Reclaimer {
       volume.freeBytes < repositoryLimits(archive.catalog, volume).reclaimBelow ||
       (volume.freeBytes < FULL_BYTES && failures.some((one) => !this.#handled.has(one)));
     // Measure again before deleting, because the given measurement may precede the last prune.
-    const volume = isShort(state.volume) ? await volumeOf(location) : state.volume;
+    const volume = isShort(state.volume) ? await this.#measure() : state.volume;
     if (volume === undefined) return;
     if (!isShort(volume)) {
       // Pruning the remains of a failed upload frees space, but does not make that upload fit.
@@ -92,6 +95,11 @@ export class Reclaimer {
     await this.#reclaim(mayDelete, signal);
     for (const failure of [...failures, this.#options.uploader.failure].filter(isOutOfSpace))
       this.#handled.add(failure);
+  }
+
+  #measure(): Promise<Volume | undefined> {
+    const { quota, location } = this.#options;
+    return quota?.measure() ?? volumeOf(location);
   }
 
   async #keepReserve(): Promise<void> {
@@ -127,14 +135,15 @@ export class Reclaimer {
   }
 
   #deleteOldest(): boolean {
-    const { location, archive, say } = this.#options;
+    const { location, archive, quota, say } = this.#options;
+    const what = quota === undefined ? `the volume of ${location}` : 'the built-in repository';
     const oldest = dispensableCopy(archive.catalog);
     if (oldest === undefined) return false;
     archive.setCopies(archive.catalog.copies.filter((copy) => copy !== oldest));
     say(
       'BACKUP_DISCARDED',
       `the full backup of ${timeText(oldest.takenAt)} and the binary logs that only it needs are ` +
-        `deleted early, because the volume of ${location} is nearly full; still restorable: ` +
+        `deleted early, because ${what} is nearly full; still restorable: ` +
         rangesOf(archive.catalog).map(rangeText).join(', '),
     );
     archive.save();
@@ -147,14 +156,14 @@ export class Reclaimer {
     let before = -Infinity;
     for (;;) {
       signal.throwIfAborted();
-      const volume = await volumeOf(location);
-      if (volume === undefined) return;
-      if (volume.freeBytes < before + PROGRESS_BYTES) return await this.#repackLarge(prune, volume);
+      const [volume, disk] = [await this.#measure(), await volumeOf(location)];
+      if (volume === undefined || disk === undefined) return;
+      if (volume.freeBytes < before + PROGRESS_BYTES) return await this.#repackLarge(prune, disk);
       const { warnBelow } = repositoryLimits(archive.catalog, volume);
       if (before >= Math.max(warnBelow, FULL_BYTES)) return;
       before = volume.freeBytes;
       // The other half is for restic's temporary files, which may be on the same volume.
-      if (await prune(volume.freeBytes / 2)) return;
+      if (await prune(disk.freeBytes / 2)) return;
     }
   }
 

@@ -1,10 +1,10 @@
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { SpaceWarning } from '../status.ts';
 import type { Volume } from './limits.ts';
 import { bytesIn, repositoryBytes } from './measure.ts';
 import { RESERVE } from './reserve.ts';
 
-const mega = (bytes: number): string => `${Math.round(Math.max(0, bytes) / 1e6)} MB`;
+export const mega = (bytes: number): string => `${Math.round(Math.max(0, bytes) / 1e6)} MB`;
 
 function causeOf(what: string, volume: Volume, users: Readonly<Record<string, number>>): string {
   const { sizeBytes, freeBytes } = volume;
@@ -20,14 +20,16 @@ function causeOf(what: string, volume: Volume, users: Readonly<Record<string, nu
  * @param uploadsFail whether binlogs accumulate because they cannot be uploaded
  */
 export async function workWarning(
-  directory: string,
+  { directory, location }: { readonly directory: string; readonly location: string },
   volume: Volume,
   uploadsFail: boolean,
 ): Promise<SpaceWarning> {
+  const isInside = dirname(location) === directory;
   const cause = causeOf(`the backup directory ${directory}`, volume, {
     'binary logs': await bytesIn(join(directory, 'archive')),
     "restic's cache": await bytesIn(join(directory, 'cache')),
     reserve: await bytesIn(join(directory, RESERVE)),
+    ...(isInside && { backups: await repositoryBytes(location) }),
   });
   const enlarge = 'enlarge the volume (on Kubernetes, with backup.storage.growTo)';
   return uploadsFail

@@ -9,12 +9,14 @@ import type {
 import {
   BACKUP_SECRET,
   BACKUP_SECRET_PATH,
+  BUILT_IN_VARIABLE,
   PASSWORDS_PATH,
   POD_IDENTITY_FILES,
   PORTS,
   STATE_CONFIG_MAP,
 } from '../../common/deployment/kubernetes.ts';
 import { USERS } from '../../common/names.ts';
+import { backupMode, builtInMiBInPod } from '../../config/sections/backup.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import {
@@ -72,6 +74,13 @@ const CREDENTIALS_MOUNT: V1VolumeMount = {
   mountPath: BACKUP_SECRET_PATH,
   readOnly: true,
 };
+
+/** Gives a container the user's Secret for a configured repository. */
+const withCredentials = ({ volumeMounts = [], ...rest }: V1Container): V1Container => ({
+  ...rest,
+  envFrom: [{ secretRef: { name: BACKUP_SECRET } }],
+  volumeMounts: [...volumeMounts, CREDENTIALS_MOUNT],
+});
 
 /** The settings that are stored with the backups. Only the namespace of shard 0 has them. */
 const SETTINGS: V1Volume = {
@@ -153,7 +162,6 @@ const toolUser = (
   ...containerBasics(settings, 'mysql', resources),
   ...rest,
   workingDir: TOOLS,
-  envFrom: [{ secretRef: { name: BACKUP_SECRET } }],
   env: [
     // PATH includes MySQL Shell's directory, because that is where the MySQL image has mysqlbinlog.
     variable('PATH', `${TOOLS}:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec/mysqlsh`),
@@ -161,14 +169,16 @@ const toolUser = (
     variable('BACKUP_SETTINGS_FILE', `${SETTINGS_MOUNT.mountPath}/settings`),
     ...env,
   ],
-  volumeMounts: [TOOLS_MOUNT, TMP_MOUNT, CREDENTIALS_MOUNT, SETTINGS_MOUNT, ...volumeMounts],
+  volumeMounts: [TOOLS_MOUNT, TMP_MOUNT, SETTINGS_MOUNT, ...volumeMounts],
 });
 
 const environmentOf = (settings: Settings): V1EnvVar[] => [
   variable('BACKUP_PORT', PORTS.backup),
   membersVariable(settings),
   caVariable('mysql', settings),
-  variable('BACKUP_REPOSITORY', settings.backup.repository),
+  backupMode(settings) === 'built-in'
+    ? variable(BUILT_IN_VARIABLE, builtInMiBInPod(settings))
+    : variable('BACKUP_REPOSITORY', settings.backup.repository),
   variable('BACKUP_UPLOAD_SECONDS', settings.backup.uploadSeconds),
   variable('BACKUP_CLONE_MIB_PER_SECOND', settings.backup.cloneMiBPerSecond),
   variable('BACKUP_FOLDER', '/var/lib/backup'),
@@ -176,28 +186,31 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   secretVariable('MYSQL_REPLICATION_PASSWORD', USERS.replication),
 ];
 
-const podOf = (settings: Settings): V1PodSpec => ({
-  ...podBasics(settings, 'backup', USER),
-  ...identityOf(settings.backup).spec,
-  // Leaves time to upload the last binary log events before the process exits.
-  terminationGracePeriodSeconds: 30,
-  initContainers: toolContainers(settings),
-  containers: [
-    toolUser(settings, settings.backup.resources, {
-      name: 'backup',
-      ...listening(['node', 'backup/main.ts'], environmentOf(settings)),
-      volumeMounts: [{ name: 'archive', mountPath: '/var/lib/backup' }, IDENTITY_MOUNT],
-      ports: [{ name: 'backup', containerPort: PORTS.backup }],
-      readinessProbe: httpProbe('/healthz', 'backup', { periodSeconds: 5, timeoutSeconds: 3 }),
-      ...healthProbes('backup'),
-    }),
-  ],
-  volumes: [scratch('tools', '1Gi'), scratch('tmp', '1Gi'), CREDENTIALS, SETTINGS, IDENTITY],
-});
+function podOf(settings: Settings): V1PodSpec {
+  const isBuiltIn = backupMode(settings) === 'built-in';
+  const container = toolUser(settings, settings.backup.resources, {
+    name: 'backup',
+    ...listening(['node', 'backup/main.ts'], environmentOf(settings)),
+    volumeMounts: [{ name: 'archive', mountPath: '/var/lib/backup' }, IDENTITY_MOUNT],
+    ports: [{ name: 'backup', containerPort: PORTS.backup }],
+    readinessProbe: httpProbe('/healthz', 'backup', { periodSeconds: 5, timeoutSeconds: 3 }),
+    ...healthProbes('backup'),
+  });
+  const credentials = isBuiltIn ? [] : [CREDENTIALS];
+  return {
+    ...podBasics(settings, 'backup', USER),
+    ...identityOf(settings.backup).spec,
+    // Leaves time to upload the last binary log events before the process exits.
+    terminationGracePeriodSeconds: 30,
+    initContainers: toolContainers(settings),
+    containers: [isBuiltIn ? container : withCredentials(container)],
+    volumes: [scratch('tools', '1Gi'), scratch('tmp', '1Gi'), ...credentials, SETTINGS, IDENTITY],
+  };
+}
 
-/** The backup StatefulSet and its Service, if a backup repository is configured. */
+/** The backup StatefulSet and its Service, unless backups are off. */
 export function backup(settings: Settings): readonly Manifest[] {
-  if (settings.backup.repository === '') return [];
+  if (!settings.backup.enabled) return [];
   const set = {
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
@@ -258,7 +271,7 @@ export function restoring(
     volumeMounts: [data, PASSWORDS_MOUNT, { name: 'state', mountPath: STATE_PATH }],
   });
   return {
-    initContainers: [...toolContainers(settings), container],
+    initContainers: [...toolContainers(settings), withCredentials(container)],
     volumes: [
       scratch('tools', '1Gi'),
       CREDENTIALS,

@@ -15,6 +15,7 @@ import {
 import { SHARDS_VARIABLE } from '../../common/deployment/shards.ts';
 import { accountKey, secretNameOf } from '../../common/mysql/database-names.ts';
 import { amountOf } from '../../config/quantity.ts';
+import { backupMode } from '../../config/sections/backup.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import { metaOf, selectorOf, type Manifest } from '../objects.ts';
@@ -96,14 +97,14 @@ export const maintenanceRules = (settings: Settings): V1PolicyRule[] => [
  * passwords from the Secrets, so it needs no restart during a password rotation.
  */
 function environmentOf(settings: Settings): V1EnvVar[] {
-  const { databases, accounts, gateway, mysql, backup, databaseOnly } = settings;
+  const { databases, accounts, gateway, mysql, databaseOnly } = settings;
   return [
     podVariable('POD_NAMESPACE', 'metadata.namespace'),
     domainVariable(settings),
     variable('DATABASES', JSON.stringify([...databases, ...accounts])),
     variable('HAS_GATEWAY', gateway.replicas > 0 ? 'yes' : 'no'),
     variable('HAS_API', databaseOnly ? 'no' : 'yes'),
-    variable('HAS_BACKUPS', backup.repository === '' ? 'no' : 'yes'),
+    variable('HAS_BACKUPS', backupMode(settings) === 'configured' ? 'yes' : 'no'),
     variable('SHARED_SECRETS', JSON.stringify(sharedSecrets(settings))),
     variable('FOLLOWER_MEMORY_MIB', settings.operator.followerMemoryMiB),
     variable('CA_SECRET', caSecret(settings)),

@@ -79,7 +79,7 @@ for (const [what, layer, expected] of [
   ],
   [
     'no backups and no gateway',
-    { backup: { repository: '' }, gateway: { replicas: 0 } },
+    { backup: { enabled: false }, gateway: { replicas: 0 } },
     ['maintenance:9090', 'operator:8080', 'web:9090'],
   ],
 ] as const) {

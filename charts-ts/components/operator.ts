@@ -96,7 +96,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   variable('LOG_LEVEL', settings.logLevel),
   membersVariable(settings),
   syncProxiesVariable(settings),
-  variable('BACKUPS', settings.backup.repository === '' ? 'off' : 'on'),
+  variable('BACKUPS', settings.backup.enabled ? 'on' : 'off'),
   variable('WARM_UP_SECONDS', settings.mysql.warmUpSeconds),
   // These variables are optional, because the passwords do not exist until the operator's first
   // start generates them. On later starts, the variables let the operator run without the

@@ -42,7 +42,7 @@ export const componentsOf = (settings: Settings): readonly Component[] => [
   'operator',
   ...(settings.gateway.replicas === 0 ? [] : (['gateway'] as const)),
   ...(settings.databaseOnly ? [] : (['web'] as const)),
-  ...(settings.backup.repository === '' ? [] : (['backup'] as const)),
+  ...(settings.backup.enabled ? (['backup'] as const) : []),
   ...(furtherShard(settings) === undefined ? (['maintenance'] as const) : []),
 ];
 

@@ -97,6 +97,14 @@ spec:
       ports:
         - port: 3306
           protocol: TCP
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/component: backup
+              app.kubernetes.io/name: holdfast
+      ports:
+        - port: 3306
+          protocol: TCP
   podSelector:
     matchLabels:
       app.kubernetes.io/component: mysql
@@ -452,6 +460,14 @@ spec:
           protocol: TCP
         - port: 16443
           protocol: TCP
+    - ports:
+        - port: 8080
+          protocol: TCP
+      to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/component: backup
+              app.kubernetes.io/name: holdfast
   ingress:
     - from:
         - podSelector:
@@ -600,6 +616,58 @@ spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/component: gateway
+      app.kubernetes.io/name: holdfast
+  policyTypes:
+    - Ingress
+    - Egress
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    app.kubernetes.io/component: backup
+    app.kubernetes.io/name: holdfast
+  name: backup
+  namespace: holdfast
+spec:
+  egress:
+    - ports:
+        - port: 53
+          protocol: UDP
+        - port: 53
+          protocol: TCP
+        - port: 5353
+          protocol: UDP
+        - port: 5353
+          protocol: TCP
+    - ports:
+        - port: 3306
+          protocol: TCP
+      to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/component: mysql
+              app.kubernetes.io/name: holdfast
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/component: operator
+              app.kubernetes.io/name: holdfast
+      ports:
+        - port: 8080
+          protocol: TCP
+    - from:
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels:
+              holdfast/client: metrics
+      ports:
+        - port: 8080
+          protocol: TCP
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/component: backup
       app.kubernetes.io/name: holdfast
   policyTypes:
     - Ingress

@@ -122,7 +122,7 @@ spec:
             - name: SYNC_PROXIES
               value: sync-proxy.mysql.holdfast.svc.cluster.local:3310,sync-proxy.mysql.holdfast.svc.cluster.local:3310,sync-proxy.mysql.holdfast.svc.cluster.local:3310
             - name: BACKUPS
-              value: off
+              value: on
             - name: WARM_UP_SECONDS
               value: "600"
             - name: MYSQL_OPERATOR_PASSWORD

@@ -457,3 +457,300 @@ spec:
         volumeMode: Filesystem
       status:
         phase: Pending
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    app.kubernetes.io/component: backup
+    app.kubernetes.io/name: holdfast
+  name: backup
+  namespace: holdfast
+spec:
+  clusterIP: None
+  ports:
+    - name: backup
+      port: 8080
+      protocol: TCP
+      targetPort: backup
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/component: backup
+    app.kubernetes.io/name: holdfast
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  labels:
+    app.kubernetes.io/component: backup
+    app.kubernetes.io/name: holdfast
+  name: backup
+  namespace: holdfast
+spec:
+  replicas: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/component: backup
+      app.kubernetes.io/name: holdfast
+  serviceName: backup
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/component: backup
+        app.kubernetes.io/name: holdfast
+    spec:
+      affinity:
+        podAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: mysql
+                  app.kubernetes.io/name: holdfast
+              topologyKey: kubernetes.io/arch
+      automountServiceAccountToken: false
+      containers:
+        - command:
+            - sh
+            - -c
+            - bash /etc/holdfast-hosts/hosts.sh watch /etc/hosts & exec "$@"
+            - sh
+            - sh
+            - -c
+            - 'case $POD_IP in *:*) HOST=:: ;; esac; exec "$@"'
+            - sh
+            - node
+            - backup/main.ts
+          env:
+            - name: PATH
+              value: /holdfast:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec/mysqlsh
+            - name: SSL_CERT_FILE
+              value: /holdfast/ca-certificates.crt
+            - name: BACKUP_SETTINGS_FILE
+              value: /etc/holdfast-settings/settings
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  apiVersion: v1
+                  fieldPath: status.podIP
+            - name: HOST
+              value: 0.0.0.0
+            - name: BACKUP_PORT
+              value: "8080"
+            - name: MYSQL_MEMBERS
+              value: mysql-0=mysql-0.mysql.holdfast.svc.cluster.local:3306/33062,mysql-1=mysql-1.mysql.holdfast.svc.cluster.local:3306/33062,mysql-2=mysql-2.mysql.holdfast.svc.cluster.local:3306/33062
+            - name: MYSQL_CA
+              valueFrom:
+                secretKeyRef:
+                  key: ca.crt
+                  name: holdfast-tls
+            - name: BACKUP_BUILT_IN_MIB
+              value: "4096"
+            - name: BACKUP_UPLOAD_SECONDS
+              value: "30"
+            - name: BACKUP_CLONE_MIB_PER_SECOND
+              value: "100"
+            - name: BACKUP_FOLDER
+              value: /var/lib/backup
+            - name: MYSQL_SERVICE_PASSWORD
+              valueFrom:
+                secretKeyRef:
+                  key: holdfast_service
+                  name: holdfast-passwords
+            - name: MYSQL_REPLICATION_PASSWORD
+              valueFrom:
+                secretKeyRef:
+                  key: holdfast_replication
+                  name: holdfast-passwords
+          image: mysql:9.7
+          imagePullPolicy: IfNotPresent
+          livenessProbe:
+            failureThreshold: 6
+            httpGet:
+              path: /healthz
+              port: backup
+            periodSeconds: 10
+            timeoutSeconds: 5
+          name: backup
+          ports:
+            - containerPort: 8080
+              name: backup
+          readinessProbe:
+            httpGet:
+              path: /healthz
+              port: backup
+            periodSeconds: 5
+            timeoutSeconds: 3
+          resources:
+            limits:
+              memory: 4608Mi
+            requests:
+              cpu: 50m
+              memory: 1280Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          startupProbe:
+            failureThreshold: 300
+            httpGet:
+              path: /healthz
+              port: backup
+            periodSeconds: 1
+            timeoutSeconds: 5
+          volumeMounts:
+            - mountPath: /holdfast
+              name: tools
+            - mountPath: /tmp
+              name: tmp
+            - mountPath: /etc/holdfast-settings
+              name: installation-settings
+            - mountPath: /var/lib/backup
+              name: archive
+            - mountPath: /etc/holdfast-identity
+              name: identity
+              readOnly: true
+            - mountPath: /etc/holdfast-hosts
+              name: member-hosts
+              readOnly: true
+            - mountPath: /etc/hosts
+              name: hosts
+              subPath: hosts
+          workingDir: /holdfast
+      dnsConfig:
+        options:
+          - name: ndots
+            value: "2"
+          - name: timeout
+            value: "1"
+          - name: attempts
+            value: "3"
+      enableServiceLinks: false
+      initContainers:
+        - command:
+            - bash
+            - /etc/holdfast-hosts/hosts.sh
+            - create
+            - /hosts/hosts
+          image: mysql:9.7
+          imagePullPolicy: IfNotPresent
+          name: hosts
+          resources:
+            limits:
+              memory: 4608Mi
+            requests:
+              cpu: 50m
+              memory: 1280Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - mountPath: /etc/holdfast-hosts
+              name: member-hosts
+              readOnly: true
+            - mountPath: /hosts
+              name: hosts
+        - command:
+            - sh
+            - -c
+            - cp -RL /usr/local/bin/node package.json node_modules backup common config servers mysql-client operator migrate maintenance /tools
+          image: holdfast:dev
+          imagePullPolicy: IfNotPresent
+          name: copy-node
+          resources:
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 10m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - mountPath: /tools
+              name: tools
+        - command:
+            - sh
+            - -c
+            - cp -RL /usr/bin/restic /etc/ssl/certs/ca-certificates.crt /tools
+          image: restic/restic:0.18.1
+          imagePullPolicy: IfNotPresent
+          name: copy-restic
+          resources:
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 10m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - mountPath: /tools
+              name: tools
+      priorityClassName: holdfast-service
+      securityContext:
+        fsGroup: 999
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 999
+        runAsNonRoot: true
+        runAsUser: 999
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 30
+      volumes:
+        - emptyDir:
+            sizeLimit: 1Gi
+          name: tools
+        - emptyDir:
+            sizeLimit: 1Gi
+          name: tmp
+        - configMap:
+            name: holdfast-settings
+            optional: true
+          name: installation-settings
+        - name: identity
+          projected:
+            sources:
+              - serviceAccountToken:
+                  audience: holdfast-backup
+                  expirationSeconds: 3600
+                  path: token
+              - configMap:
+                  items:
+                    - key: ca.crt
+                      path: ca.crt
+                  name: kube-root-ca.crt
+        - configMap:
+            name: member-hosts
+          name: member-hosts
+        - emptyDir:
+            sizeLimit: 1Mi
+          name: hosts
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        labels:
+          app.kubernetes.io/component: backup
+          app.kubernetes.io/name: holdfast
+        name: archive
+      spec:
+        accessModes:
+          - ReadWriteOnce
+        resources:
+          requests:
+            storage: 8Gi
+        volumeMode: Filesystem
+      status:
+        phase: Pending

@@ -20,7 +20,9 @@ const IMAGE = process.env['HOLDFAST_IMAGE'] ?? 'holdfast:dev';
 export class TestNamespace {
   readonly name = `holdfast-test-${randomBytes(3).toString('hex')}`;
   readonly #files = manifestsOf(
-    settingsFrom([{ namespace: this.name, images: { holdfast: IMAGE } }]),
+    settingsFrom([
+      { namespace: this.name, images: { holdfast: IMAGE }, backup: { enabled: false } },
+    ]),
   );
 
   /**

@@ -15,7 +15,7 @@ function consequence({ data }: Plan, namespaces: readonly string[], context: str
   const count = (kind: string): number => data.filter((one) => one.kind === kind).length;
   return (
     `This deletes holdfast and ALL ITS DATA in ${namespaces.join(', ')} (kubectl context ${context}): ` +
-    `${count('PersistentVolumeClaim')} volume claims, ${count('Secret')} Secrets with passwords and certificates, and the state.`
+    `${count('PersistentVolumeClaim')} volume claims with the data and the built-in backups, ${count('Secret')} Secrets with passwords and certificates, and the state.`
   );
 }
 
@@ -47,7 +47,7 @@ export async function uninstall(options: Options): Promise<number> {
     const secrets = plan.kept.map((one) => `${one.namespace}/${one.metadata.name}`).join(', ');
     print('Removed holdfast and its data.');
     print(
-      `Kept the backups, the copies of Secrets in applications' namespaces, and your own Secrets${secrets && ` (such as ${secrets})`}.`,
+      `Kept the backups in backup.repository, if you have set it, the copies of Secrets in applications' namespaces, and your own Secrets${secrets && ` (such as ${secrets})`}.`,
     );
     print(
       `To delete the namespaces with all that remains in them: kubectl delete namespace ${found.namespaces.join(' ')}`,

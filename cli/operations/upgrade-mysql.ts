@@ -35,6 +35,8 @@ interface Options extends Where {
 interface Upgrading extends Checking {
   readonly shard: number;
   readonly store: RecordStore;
+  /** Whether the built-in backups are failing. They must not prevent an upgrade. */
+  readonly skipsBackups: boolean;
 }
 
 /**
@@ -50,7 +52,7 @@ export async function upgradeMysql(options: Options): Promise<number> {
   if (checked === undefined)
     print('The members already run that MySQL series. Nothing was changed.');
   if (checked === undefined || options.check === true) return EXIT.ok;
-  print(announcement(checked));
+  print(announcement(checked, upgrading));
   if (!(await confirmed(options, 'This restarts every member.'))) return EXIT.failed;
   return await upgrade(upgrading, checked, options);
 }
@@ -59,9 +61,11 @@ async function upgradingAt(options: Options): Promise<Upgrading> {
   const progress = plainProgress(print);
   const stack = await stackAt(options);
   const { root, shard } = await platformAt(options).locate();
+  const { builtInBackups = false, backup } = await stack.status();
   return {
     progress,
     shard,
+    skipsBackups: builtInBackups && backup?.problem !== null,
     store: await platformAt(root).record(),
     observe: stack.status,
     inspect: () => platformAt(options).inspectRelease(options.to, progress),
@@ -119,14 +123,15 @@ function upgrade(
   { replicasOnly }: Options,
 ): Promise<number> {
   const until = replicasOnly === true ? 'switchover' : 'end';
-  return submit(upgrading, { kind: 'upgrade', shard: upgrading.shard, from, to, until });
+  const { shard, skipsBackups } = upgrading;
+  return submit(upgrading, { kind: 'upgrade', shard, from, to, until, skipsBackups });
 }
 
-const announcement = ({ from, to, hasBackups }: Checked): string =>
+const announcement = ({ from, to, hasBackups }: Checked, { skipsBackups }: Upgrading): string =>
   [
-    hasBackups
+    hasBackups && !skipsBackups
       ? 'A verified backup is taken first.'
-      : 'BACKUPS ARE OFF, so none is taken. Make sure that you have a dump.',
+      : `BACKUPS ARE ${hasBackups ? 'FAILING' : 'OFF'}, so none is taken. Make sure that you have a dump.`,
     'The replicas are upgraded one at a time, then one of them is promoted.',
     `That switchover is the point of no return: until then, --rollback returns to MySQL ${seriesOf(from)}.`,
     'The upgrade continues if you interrupt this command.',

@@ -30,6 +30,7 @@ test('scrape-config lists the local processes, including those added by the scal
     '127.0.0.1:24150 shop holdfast-web web-0',
     '127.0.0.1:24151 shop holdfast-web web-1',
     '127.0.0.1:24152 shop holdfast-web web-2',
+    '127.0.0.1:24172 shop holdfast-backup backup',
     '127.0.0.1:24170 shop holdfast-maintenance supervisor',
   ]);
 });
@@ -62,6 +63,7 @@ test('the scrape job for Kubernetes discovers the namespace of each shard', asyn
 
 test('alert rules for Kubernetes use the configured namespace, and omit disabled components', async () => {
   const sets = ['--set', 'namespace=shop', '--set', 'databaseOnly=true'];
+  sets.push('--set', 'backup.enabled=false');
   const { stdout } = await cli('rules', '--target', 'kubernetes', ...sets);
   assert.match(stdout, /expr: absent\(holdfast_operator_acting\{namespace="shop"\} == 1\)/);
   assert.doesNotMatch(stdout, /holdfast-web|HoldfastApiErrors|HoldfastBackup/);

@@ -1,4 +1,5 @@
 import type { Endpoint, MemberAddress } from '../mysql/members.ts';
+import type { WithEnvironment } from './shards.ts';
 
 /** The names that manifests, operator and drills share on Kubernetes. */
 
@@ -21,7 +22,7 @@ export const WORKLOADS = {
   maintenance: 'maintenance',
   /** The MySQL endpoint for applications. */
   gateway: 'gateway',
-  /** Exists only if a backup repository is configured. */
+  /** Exists unless `backup.enabled` is false. */
   backup: 'backup',
 } as const;
 
@@ -141,12 +142,19 @@ export const TLS_FILES = {
 export const REDIS_CLI = `redis-cli --tls --cacert ${TLS_FILES.ca}`;
 
 /**
- * The Secret that an administrator creates for backups. It holds BACKUP_PASSWORD and restic's
+ * The Secret that an administrator creates for a configured backup repository. It holds BACKUP_PASSWORD and restic's
  * variables for the storage backend, such as AWS_ACCESS_KEY_ID.
  */
 export const BACKUP_SECRET = 'holdfast-backup';
 /** The mount path of the backup Secret, for credentials that restic reads only from a file. */
 export const BACKUP_SECRET_PATH = '/etc/holdfast-backup';
+
+/** The variable with the size limit of the built-in repository. Setting it selects that repository. */
+export const BUILT_IN_VARIABLE = 'BACKUP_BUILT_IN_MIB';
+
+/** Whether a pod or a pod template backs up to the built-in repository. */
+export const hasBuiltInRepository = ({ containers = [] }: WithEnvironment = {}): boolean =>
+  containers.some(({ env = [] }) => env.some(({ name }) => name === BUILT_IN_VARIABLE));
 
 /** The directory in MySQL pods where the account passwords are mounted, one file per key. */
 export const PASSWORDS_PATH = '/etc/holdfast-passwords';

@@ -126,8 +126,9 @@ export const ERROR_CODES = {
     remedy: 'Fix the reported cause, then run the command again.',
   },
   BACKUP_NOT_CONFIGURED: {
-    description: 'No backup repository is configured.',
-    remedy: 'Set `backup.repository`, as described in [Backups](../guides/backup.md).',
+    description: 'Backups are off, or no repository is known.',
+    remedy:
+      'Turn `backup.enabled` on, or set `backup.repository`, as described in [Backups](../guides/backup.md).',
   },
   BACKUP_PASSWORD_INVALID: {
     description: 'The password of the backup repository is missing or wrong.',

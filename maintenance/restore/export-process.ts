@@ -17,7 +17,7 @@ import { exportFromBackup } from './export.ts';
 import type { ExportRequest } from './request.ts';
 
 const config = backupConfig(environment());
-const { directory, repository: location, password } = config;
+const { directory, scratch, repository: location, password } = config;
 const over = new AbortController();
 // The output fails once the command on the other side has ended.
 for (const stream of [process.stdout, process.stderr])
@@ -31,6 +31,7 @@ try {
     repository: new Repository({ restic, location, password, cacheDir: join(directory, 'cache') }),
     mysqld,
     directory,
+    scratch,
     isInPod: true,
     output: process.stdout,
     progress: plainProgress((line) => process.stderr.write(`${line}\n`)),

@@ -25,6 +25,8 @@ export interface ExportOptions {
   readonly mysqld: Program;
   /** Working directory of the backup process. */
   readonly directory: string;
+  /** The directory for the temporary server. */
+  readonly scratch: string;
   /** Whether the temporary server shares a memory limit with the backup process. */
   readonly isInPod?: boolean;
   /** Receives the gzip-compressed dump. */
@@ -40,7 +42,7 @@ const remove = (root: string): void =>
   rmSync(root, { recursive: true, force: true, maxRetries: 3 });
 
 /** Removes the temporary servers of restores that were killed. */
-export function removeLeftExports(directory: string): void {
+function removeLeftExports(directory: string): void {
   for (const name of existsSync(directory) ? readdirSync(directory) : []) {
     const pid = Number(SCRATCH.exec(name)?.[1] ?? 0);
     if (pid === 0 || (pid !== process.pid && stateOf(pid) !== 'gone')) continue;
@@ -52,12 +54,13 @@ export function removeLeftExports(directory: string): void {
 /** Restores the backup on a temporary server, and dumps a table or a database from it. */
 export async function exportFromBackup(
   request: ExportRequest,
-  { repository, mysqld, directory, isInPod, output, progress, signal }: ExportOptions,
+  options: ExportOptions,
 ): Promise<void> {
+  const { repository, mysqld, directory, isInPod, output, progress, signal } = options;
   const archive = join(directory, 'archive');
   const own = Archive.isIn(archive) ? Archive.read(archive).cluster : undefined;
   const planned = await findRestore(repository, request.target, request.cluster ?? own);
-  const scratch = memberDirectory(join(directory, `r${process.pid}`));
+  const scratch = memberDirectory(join(options.scratch, `r${process.pid}`));
   const password = newSecret();
   const accounts = [...Object.keys(USERS), 'root'];
   const report = (text: string): void => progress.busy('Backup', text);
@@ -71,7 +74,7 @@ export async function exportFromBackup(
     using reader = await MigrationSession.open(server, signal);
     for await (const text of dumpText(reader, request, progress)) yield Buffer.from(text, 'latin1');
   }
-  removeLeftExports(directory);
+  removeLeftExports(options.scratch);
   try {
     const reached = await carryOut(planned, {
       mysqld,

@@ -18,6 +18,8 @@ export interface UpgradeRequest {
    * rollback is still possible.
    */
   readonly until: 'switchover' | 'end';
+  /** Set if the built-in backups are failing, which the command has announced. */
+  readonly skipsBackups?: boolean;
 }
 
 export interface Checkpoint extends SwitchoverCheckpoint {
@@ -59,7 +61,7 @@ export function next(desired: UpgradeRequest, observed: Observed): Decision<Upgr
   const isFinished = runs(primaryIn(status.operator), desired.to.version);
   const version = isFinished ? desired.to.version : desired.from;
   const series = seriesOf(version);
-  if (status.backup !== undefined && !backedUp.includes(version)) {
+  if (status.backup !== undefined && desired.skipsBackups !== true && !backedUp.includes(version)) {
     if (status.backup === null) return wait('the backup process is not responding');
     return { kind: 'back up', version, reason: `full backup: starting, with MySQL ${series}` };
   }

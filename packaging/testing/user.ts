@@ -44,7 +44,7 @@ export class User {
     this.#createRepository();
     // Copy cached programs to skip the download, which
     // platform/local/programs/fetch.integration.test.ts covers.
-    for (const product of ['mysql', 'redis', 'nginx']) {
+    for (const product of ['mysql', 'redis', 'nginx', 'restic']) {
       const from = join(CACHE_DIR, 'programs', product);
       const to = join(this.home, 'cache/holdfast/programs', product);
       if (existsSync(from)) cpSync(from, to, { recursive: true, verbatimSymlinks: true });

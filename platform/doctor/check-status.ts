@@ -1,7 +1,12 @@
 import { seriesOf } from '../../common/mysql/series.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { OperatorView } from '../../operator/view.ts';
-import { BACKUP_CUT_OFF, processProblem, backupWarningsOf } from '../status/health.ts';
+import {
+  BACKUP_CUT_OFF,
+  processProblem,
+  backupWarningsOf,
+  SAME_SITE_NOTE,
+} from '../status/health.ts';
 import { heldEventsWarnings } from '../status/held-events.ts';
 import { keylessWarnings } from '../status/keyless-warnings.ts';
 import type { TableRow } from '../status/process.ts';
@@ -145,6 +150,7 @@ export const checkStatus = (status: StatusView): readonly Finding[] => [
   ),
   ...checkExpiries(status),
   ...judgeBackup(status),
+  ...(status.builtInBackups ? [ok('backup', SAME_SITE_NOTE)] : []),
   ...judgeBackupSpace(status),
   ...judgeMigration(status),
   ...judgeShards(status),

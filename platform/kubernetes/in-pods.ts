@@ -75,8 +75,8 @@ export async function requireBackups(kube: Kube): Promise<readonly Pod[]> {
   const pods = await podsIn(kube);
   if (!hasBackups(pods)) {
     throw new Problem(
-      `Backups are not configured in the namespace ${kube.namespace}. Set backup.repository ` +
-        'in holdfast.yaml or the Helm values, and apply it (see docs/guides/backup.md).',
+      `The namespace ${kube.namespace} has no backup pod. If backup.enabled is false in ` +
+        'holdfast.yaml or the Helm values, remove that, and apply it. Otherwise run npx holdfast doctor.',
       { code: 'BACKUP_NOT_CONFIGURED' },
     );
   }

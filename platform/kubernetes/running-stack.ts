@@ -1,5 +1,6 @@
 import type { BackupView } from '../../backup/status.ts';
 import {
+  hasBuiltInRepository,
   LABELS,
   PASSWORDS_PATH,
   PORTS,
@@ -234,6 +235,7 @@ async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
     warnings: placementWarnings(pods, zones),
     operator,
     ...(backup === undefined ? {} : { backup }),
+    ...(pods.some(({ spec }) => hasBuiltInRepository(spec)) && { builtInBackups: true }),
     ...(virtualIp === undefined ? {} : { virtualIp: virtualIp.view }),
     ...lastFailoverIn(entries),
     events: [

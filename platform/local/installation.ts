@@ -97,7 +97,10 @@ async function restart({ supervisor, parts, signal }: Host, { name }: Unit): Pro
   // be running although the settings do not define it.
   const spec = [...stackSpecs(parts()), ...supervisor.specs].find((one) => one.name === name);
   if (spec === undefined) return;
+  const wasDown = supervisor.processes.some((one) => one.name === name && one.pid === null);
   await supervisor.replace(spec);
+  // The backup process may lack restic, which must not hold up an operation.
+  if (spec.kind === 'backup' && wasDown) return;
   await until(
     { what: `Restarting ${name}`, timeoutMs: RESTART_MS, signal },
     () => supervisor.processes.find((one) => one.name === name && one.state === 'running') ?? null,

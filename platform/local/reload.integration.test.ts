@@ -130,13 +130,19 @@ test('holdfast reload can change gateway.flowControlSeconds even while a replica
   assert.deepEqual(await pids(), running);
 });
 
-test('holdfast reload starts or stops the backup process when backup.repository is set or cleared', async () => {
-  const on = await holdfast('reload', '--set', `backup.repository=${join(directory, 'backups')}`);
+test('holdfast reload starts or stops the backup process', async () => {
+  const on = await holdfast(
+    'reload',
+    '--set',
+    'backup.enabled=true',
+    '--set',
+    `backup.repository=${join(directory, 'backups')}`,
+  );
   assert.match(on.stdout, /starting backup\nReloaded/);
   assert.match(on.stderr, /STORE THE BACKUP PASSWORD/);
   assert.equal(typeof (await pids())['backup'], 'number');
   assert.match(
-    (await holdfast('reload', '--set', 'backup.repository=')).stdout,
+    (await holdfast('reload', '--set', 'backup.enabled=false')).stdout,
     /stopping backup\nupdating operator\nReloaded/,
   );
   assert.equal((await pids())['backup'], undefined);

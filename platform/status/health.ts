@@ -33,6 +33,10 @@ function mysqlProblem({ operator }: StatusView): readonly [string, string | unde
   return ['mysql', `MySQL is ${situation}${reason === undefined ? '' : `: ${reason}`}`];
 }
 
+/** A note on the built-in repository. It does not make an installation unhealthy. */
+export const SAME_SITE_NOTE =
+  'Backups are on the same site as the database. To survive its loss, set backup.repository.';
+
 export const BACKUP_CUT_OFF = 'backup cannot reach any MySQL member';
 
 /** The warnings about the volumes that backups use. They do not make an installation unhealthy. */

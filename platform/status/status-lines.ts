@@ -11,7 +11,13 @@ import { printableLines } from '../../common/terminal/printable.ts';
 import { describeOperation } from '../../maintenance/record.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
-import { BACKUP_CUT_OFF, healthProblems, processProblem, backupWarningsOf } from './health.ts';
+import {
+  BACKUP_CUT_OFF,
+  healthProblems,
+  processProblem,
+  backupWarningsOf,
+  SAME_SITE_NOTE,
+} from './health.ts';
 import { heldEventsWarnings } from './held-events.ts';
 import { lastFailoverLines } from './history.ts';
 import { keylessWarnings } from './keyless-warnings.ts';
@@ -44,6 +50,7 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
       ...(operator?.members ?? []).flatMap(syncLines),
       ...comparisonLines(operator),
       ...backupLines(status),
+      ...(status.builtInBackups ? [SAME_SITE_NOTE] : []),
       ...flowLines(status),
       ...migrationLines(status.migration),
       ...(status.operation ? printableLines(describeOperation(status.operation)).split('\n') : []),

@@ -78,6 +78,8 @@ export interface StackStatus {
   readonly operator: OperatorView | null;
   /** Null while the backup process does not respond, and undefined if backups are off. */
   readonly backup?: BackupView | null;
+  /** Set while the backups go to the built-in repository, on the same site as the database. */
+  readonly builtInBackups?: true;
   /** The state of the virtual IP. Undefined if none is configured. */
   readonly virtualIp?: VirtualIpView;
   /**
@@ -116,6 +118,7 @@ export interface StatusView
         | 'url'
         | 'databaseOnly'
         | 'gateway'
+        | 'builtInBackups'
         | 'readySeconds'
         | 'stopping'
         | 'operation'

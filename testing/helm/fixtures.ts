@@ -30,7 +30,8 @@ export class Release extends Installation {
     ...more: readonly string[]
   ): Promise<void> {
     const images = { holdfast: IMAGE, ...(values as { images?: object }).images };
-    const input = JSON.stringify({ ...values, images });
+    const backup = this.hasBackups ? undefined : { enabled: false };
+    const input = JSON.stringify({ backup, ...values, images });
     await this.helm([command, 'db', CHART, '--create-namespace', '-f', '-', ...more], input);
   }
 

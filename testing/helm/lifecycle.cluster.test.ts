@@ -3,6 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Application } from '../kubernetes/fixtures/application.ts';
+import { checkDroppedTable } from '../kubernetes/fixtures/backups.ts';
+import { DEFAULT_BACKUPS } from '../kubernetes/fixtures/installation.ts';
 import { asRoot } from '../kubernetes/fixtures/tls.ts';
 import { slowTest } from '../tiers.ts';
 import { createNamespace, NEEDS_HELM, Release } from './fixtures.ts';
@@ -11,7 +13,7 @@ import { createNamespace, NEEDS_HELM, Release } from './fixtures.ts';
 
 const LIMIT = { timeout: 900_000 };
 const CONTROLLER = '--selector=app.kubernetes.io/name=holdfast-controller';
-const release = new Release(`holdfast-helm-${randomBytes(2).toString('hex')}`);
+const release = new Release(`holdfast-helm-${randomBytes(2).toString('hex')}`, [DEFAULT_BACKUPS]);
 
 describe('a Helm release', NEEDS_HELM, () => {
   let application;
@@ -29,6 +31,7 @@ describe('a Helm release', NEEDS_HELM, () => {
     await release.waitFor('Ready');
     await application.kubectl.get('secrets', 'database-shop');
     await application.createTable();
+    assert.match((await release.waitFor('BackupsCurrent')).message, /on the same site/);
   }, LIMIT);
   after(() => Promise.all([application.remove(), release.remove()]));
 
@@ -72,10 +75,18 @@ describe('a Helm release', NEEDS_HELM, () => {
     );
   });
 
+  slowTest('restores a dropped table with the default settings', LIMIT, () =>
+    checkDroppedTable(release),
+  );
+
   slowTest('is not written to by its controller at rest', LIMIT, async (t) => {
     await release.rolledOut('statefulset/mysql');
     await release.waitFor('Ready');
     await release.waitFor('Degraded=False');
+    // The end of the restorable range is written once a minute, so begin just after such a write.
+    const end = async () => (await release.resource()).status.restorable?.until;
+    const last = await end();
+    await release.until('A later restorable time', async () => (await end()) !== last);
     const state = async () => [await release.versions(), (await release.resource()).metadata];
     const earlier = await state();
     await sleep(30_000);

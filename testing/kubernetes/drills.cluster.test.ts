@@ -16,10 +16,11 @@ import { problemsOfMembers } from '../../proof/drills/stack/health.ts';
 import { startLoad } from '../../service/testing/load.ts';
 import { slowTest } from '../tiers.ts';
 import { Application } from './fixtures/application.ts';
+import { checkDroppedTable, untilFirstBackup } from './fixtures/backups.ts';
 import { checkReadOnlyDashboard } from './fixtures/dashboard.ts';
 import { drill, NAMESPACE, missingCommands } from './fixtures/drill.ts';
 import { checkHistory, checkHistoryAfterRestart } from './fixtures/history.ts';
-import { Installation, URLS } from './fixtures/installation.ts';
+import { DEFAULT_BACKUPS, Installation, URLS } from './fixtures/installation.ts';
 import { checkSessions } from './fixtures/sessions.ts';
 import { killSyncProxy, untilProxied } from './fixtures/sync-proxy.ts';
 import { asRoot } from './fixtures/tls.ts';
@@ -38,7 +39,7 @@ const isPrimary = ({ role, state }: Part): boolean => role === 'primary' && stat
 const SETUP = { timeout: 600_000 };
 const DRILL = { timeout: 900_000 };
 
-const installation = new Installation(NAMESPACE);
+const installation = new Installation(NAMESPACE, [DEFAULT_BACKUPS]);
 const { holdfast } = installation;
 
 const operator = async (): Promise<OperatorView | null> => {
@@ -67,6 +68,7 @@ before(async () => {
   await installation.ready();
   timings.push(`all pods ready ${Math.round(performance.now() - startMs)} ms after apply began`);
   await waitFor('healthy members', isHealthy, 120_000, 1000);
+  await untilFirstBackup(installation);
 }, SETUP);
 after(() => installation.remove(), SETUP);
 
@@ -77,6 +79,10 @@ test(
     for (const line of timings) t.diagnostic(line);
     assert.deepEqual(await installation.restarts(), []);
   },
+);
+
+slowTest('a dropped table is restored with the default settings', SETUP, () =>
+  checkDroppedTable(installation),
 );
 
 test(

@@ -82,6 +82,7 @@ const NAMED: readonly Row[] = [
   ...DRILL_ROWS,
   ...CHAOS,
   { name: 'local/frameworks', file: 'testing/compatibility/main.ts', level: 2, isAlone: true },
+  upgradeFrom('0.6.0', 'fde469d1', 'upgrade-backups'),
   upgradeFrom('0.5.0', 'ba9cf0ad', 'upgrade-gateway'),
   upgradeFrom('0.4.0', 'a998e23a', 'upgrade-gateway'),
   upgradeFrom('0.3.0', '033fbba'),

@@ -78,7 +78,7 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: 'a healthy installation is silent', series: {}, firing: SILENT },
   {
     name: 'components that are turned off cause no alert',
-    settings: { databaseOnly: true, gateway: { replicas: 0 } },
+    settings: { databaseOnly: true, gateway: { replicas: 0 }, backup: { enabled: false } },
     series: without(OTHERS),
     firing: SILENT,
   },

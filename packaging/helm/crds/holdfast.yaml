@@ -482,9 +482,15 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                   properties:
+                    enabled:
+                      description: "Takes full backups, and archives the binary log. Default: true."
+                      type: boolean
                     repository:
-                      description: 'The restic repository, such as `s3:https://SERVER/BUCKET`; locally also a directory or `sftp:…`. Empty disables backups. Default: "".'
+                      description: 'The restic repository, such as `s3:https://SERVER/BUCKET`; locally also a directory or `sftp:…`. Empty: the built-in repository, on the same site as the database. Default: "".'
                       type: string
+                    builtInMiB:
+                      description: "Size limit of the built-in repository of each shard, MiB. 0: a tenth of the disk locally, and half of `backup.storage` on Kubernetes. Default: 0."
+                      type: integer
                     uploadSeconds:
                       description: "Interval between uploads of the binary log, seconds. For a directory, the default is 5. Default: 30."
                       type: integer
@@ -496,7 +502,7 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
                         size:
-                          description: 'Initial size of the volume for binary logs until they are uploaded, and one copy of the data during a full backup. Immutable after the first kubectl apply. Default: "8Gi".'
+                          description: 'Initial size of the volume for the built-in repository, binary logs until they are uploaded, and one copy of the data during a full backup. Immutable after the first kubectl apply. Default: "8Gi".'
                           x-kubernetes-preserve-unknown-fields: true
                         class:
                           description: "Its StorageClass; empty for the cluster's default. Immutable after the first kubectl apply. Default: \"\"."

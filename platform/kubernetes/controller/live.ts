@@ -1,7 +1,11 @@
 import type { V1Deployment } from '@kubernetes/client-node';
 import { SETTINGS_CONFIG_MAP } from '../../../charts-ts/recorded-settings.ts';
 import { CONTROLLER } from '../../../common/deployment/custom-resource.ts';
-import { MAINTENANCE_CONFIG_MAP, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import {
+  hasBuiltInRepository,
+  MAINTENANCE_CONFIG_MAP,
+  WORKLOADS,
+} from '../../../common/deployment/kubernetes.ts';
 import { shardNamespace, shardsKnownTo } from '../../../common/deployment/shards.ts';
 import type { Claim, Pod } from '../../../common/kubernetes-client/resources.ts';
 import type { OperationRecord } from '../../../maintenance/record.ts';
@@ -40,6 +44,9 @@ export const configMapIn = (
 
 export const statefulSetIn = (live: Live, namespace: string, name: string): Members | undefined =>
   live.objects.get(keyFor('StatefulSet', namespace, name)) as Members | undefined;
+
+export const hasBuiltInBackups = (live: Live): boolean =>
+  hasBuiltInRepository(statefulSetIn(live, live.namespace, WORKLOADS.backup)?.spec.template.spec);
 
 export function inventoryIn(live: Live): Inventory | undefined {
   const data = configMapIn(live, CONTROLLER);

@@ -149,7 +149,7 @@ test('only objects that the controller has applied are pruned', LIMIT, async (t)
   await kube.create('configMaps', { metadata: { name: 'holdfast-state', labels } });
   // No maintenance pod runs this operation, so the controller does not wait for it.
   await recordStore(kube).write(newRecord({ kind: 'passwords' }), '');
-  assert.equal(await converge({}), undefined);
+  assert.equal(await converge({ backup: { enabled: false } }), undefined);
   assert.equal(await kube.find('statefulSets', 'backup'), undefined);
   assert.equal(await kube.find('services', 'backup'), undefined);
   await kube.get('configMaps', 'holdfast-state');

@@ -8,9 +8,17 @@ import {
   type Scalable,
 } from '../../../operator/kubernetes/counts.ts';
 import { upgradeIn } from '../installation/releases.ts';
-import { isEnding } from '../objects.ts';
+import { componentOf, isEnding } from '../objects.ts';
 import type { Health } from './health.ts';
-import { configMapIn, operationIn, podsIn, readyPods, statefulSetIn, type Live } from './live.ts';
+import {
+  configMapIn,
+  hasBuiltInBackups,
+  operationIn,
+  podsIn,
+  readyPods,
+  statefulSetIn,
+  type Live,
+} from './live.ts';
 import { isOurs, isWorkload, keyOf, type LiveObject } from './objects.ts';
 import { recreateRemedy } from './resource.ts';
 import { unexpandedClaims } from './volumes.ts';
@@ -20,7 +28,7 @@ const FOLLOW_UPS = new Set(['scale', 'shards']);
 /** The reasons for which a container of a healthy pod waits. */
 const STARTING = new Set(['ContainerCreating', 'PodInitializing']);
 
-function podProblem(pod: Pod): string | undefined {
+export function podProblem(pod: Pod): string | undefined {
   const { conditions, initContainerStatuses = [], containerStatuses = [] } = pod.status;
   const { reason, message = '' } =
     conditions?.find((one) => one.reason === 'Unschedulable') ??
@@ -64,7 +72,13 @@ function workloadProgress(object: LiveObject, live: Live): string | undefined {
 /** Lists what has not caught up with the live objects yet, causes first. Pure. */
 export function unfinishedRollout(live: Live, { shards, declared }: Health): readonly string[] {
   const operation = operationIn(live);
-  const workloads = [...live.objects.values()].filter((one) => isOurs(one) && isWorkload(one));
+  // Nobody has asked for the built-in backups, so they have only their own condition.
+  const isAwaited = (name: string): boolean =>
+    name !== WORKLOADS.backup || !hasBuiltInBackups(live);
+  const workloads = [...live.objects.values()].filter(
+    (one) => isOurs(one) && isWorkload(one) && isAwaited(one.metadata.name),
+  );
+  const pods = live.pods.filter((pod) => isAwaited(componentOf(pod)));
   const upgrading = shards.filter(({ namespace }) => {
     const members = statefulSetIn(live, namespace, WORKLOADS.mysql);
     return members !== undefined && upgradeIn(members) !== undefined;
@@ -72,12 +86,12 @@ export function unfinishedRollout(live: Live, { shards, declared }: Health): rea
   const unfinished = [
     ...upgrading.map(({ namespace }) => `A MySQL upgrade is in progress in ${namespace}`),
     ...workloads.flatMap((workload) => workloadProgress(workload, live) ?? []),
-    ...live.pods.filter(isEnding).map(({ metadata }) => `Pod ${metadata.name}: terminating`),
+    ...pods.filter(isEnding).map(({ metadata }) => `Pod ${metadata.name}: terminating`),
     ...(operation && FOLLOW_UPS.has(operation.request.kind) ? [describeOperation(operation)] : []),
     ...unexpandedClaims(live),
   ];
   if (unfinished.length > 0)
-    return [...live.pods.flatMap((pod) => podProblem(pod) ?? []), ...unfinished];
+    return [...pods.flatMap((pod) => podProblem(pod) ?? []), ...unfinished];
   // Only now is the maintenance pod known to have the current list of databases.
   if (declared === null) return ['The maintenance pod does not respond'];
   return declared.pending === null ? [] : [declared.pending];

@@ -43,6 +43,18 @@ for (const [change, expected] of [
   });
 }
 
+test('a rollout waits for the backup pod only if a repository is configured', () => {
+  const unfinished = (backup) => {
+    const live = rolledOut({ backup });
+    live.objects.get('StatefulSet shop/backup').status.readyReplicas = 0;
+    return unfinishedRollout(live, healthOf());
+  };
+  assert.deepEqual(unfinished({}), []);
+  assert.deepEqual(unfinished({ repository: 's3:store/db' }), [
+    'StatefulSet shop/backup: 1 of 1 pods updated, 0 ready',
+  ]);
+});
+
 test('a rollout includes the declared databases, the replica counts and the volumes', () => {
   assert.deepEqual(unfinishedRollout(rolledOut(), healthOf({}, 'no blog')), ['no blog']);
   assert.deepEqual(unfinishedRollout(rolledOut(), { ...healthOf(), declared: null }), [

@@ -1,10 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { COUNTS, LABELS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { forPlugin } from '../../../common/errors/hints.ts';
+import { SAME_SITE_NOTE } from '../../status/health.ts';
 import type { Primaries } from './events.ts';
 import type { Health, ShardHealth } from './health.ts';
-import { readyPods, statefulSetIn, type Live } from './live.ts';
+import { hasBuiltInBackups, podsIn, readyPods, statefulSetIn, type Live } from './live.ts';
 import type { Condition, Obstacle, Resource, Status } from './resource.ts';
+import { podProblem } from './rollout.ts';
 
 /* Derives a resource's status. Pure. docs/guides/helm.md lists the conditions. */
 
@@ -69,11 +71,13 @@ function degraded(health: Health): Verdict {
   return problems === '' ? [false, 'Healthy'] : [true, 'Unhealthy', problems];
 }
 
-function backupsCurrent(health: Health): Verdict {
+function backupsCurrent(live: Live, health: Health): Verdict {
   if (health.shards.every(({ backup }) => backup === undefined))
-    return [false, 'NotConfigured', 'backup.repository is not set'];
+    return [false, 'NotConfigured', 'backup.enabled is false'];
   const problems = problemsOf(health, backupProblem);
-  return problems === '' ? [true, 'Current'] : [false, 'NotCurrent', problems];
+  if (problems === '') return [true, 'Current', hasBuiltInBackups(live) ? SAME_SITE_NOTE : ''];
+  const causes = podsIn(live, WORKLOADS.backup).flatMap((pod) => podProblem(pod) ?? []);
+  return [false, 'NotCurrent', [problems, ...causes].join('\n')];
 }
 
 function lastBackup({ shards }: Health): Pick<Status, 'lastBackup'> {
@@ -129,7 +133,7 @@ export function statusOf(
     Reconciling: isHindered('waiting'),
     Stalled: isHindered('refused'),
     Degraded: degraded(health),
-    BackupsCurrent: backupsCurrent(health),
+    BackupsCurrent: backupsCurrent(live, health),
   };
   const conditions = Object.entries(verdicts).map(
     ([type, [holds, reason, text = '']]): Condition => {

@@ -76,6 +76,7 @@ test("checks the objects of the resource's spec, and none if the spec is invalid
       .map(({ metadata }) => `${metadata?.namespace}/${metadata?.name}`);
   assert.deepEqual(await namesFor({ version: '1.0.0', databaseOnly: true }), [
     'db/mysql',
+    'db/backup',
     'db/gateway',
   ]);
   assert.deepEqual(await namesFor({ misspelled: 1 }), []);

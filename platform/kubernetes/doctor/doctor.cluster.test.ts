@@ -14,7 +14,12 @@ import type { Finding } from '../../doctor/finding.ts';
  */
 
 const namespace = `holdfast-test-${randomBytes(3).toString('hex')}`;
-const BASE = { namespace, 'edge.service': 'ClusterIP', 'create.priorityClasses': false };
+const BASE = {
+  namespace,
+  'edge.service': 'ClusterIP',
+  'create.priorityClasses': false,
+  'backup.enabled': false,
+};
 
 after(() => removeNamespace(namespace));
 

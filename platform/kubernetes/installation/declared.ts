@@ -14,7 +14,8 @@ export const DECLARED = {
   databases: JSON.parse(env['DATABASES'] ?? '[]') as readonly Declared[],
   hasGateway: env['HAS_GATEWAY'] === 'yes',
   hasApi: env['HAS_API'] !== 'no',
-  hasBackups: env['HAS_BACKUPS'] !== 'no',
+  /** True for a configured repository. The built-in one must not hold up an operation. */
+  awaitsBackups: env['HAS_BACKUPS'] !== 'no',
   followerMemoryMiB: Number(env['FOLLOWER_MEMORY_MIB'] ?? 2048),
   /** The user's Secrets that each shard gets a copy of. */
   sharedSecrets: JSON.parse(env['SHARED_SECRETS'] ?? '[]') as readonly string[],

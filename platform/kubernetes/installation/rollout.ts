@@ -3,7 +3,8 @@ import { REFRESH_ANNOTATION } from '../../../common/deployment/gateway-settings.
 import type { Workload } from '../../../common/deployment/kubernetes.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
-import { isEnding } from '../objects.ts';
+import { has, isEnding } from '../objects.ts';
+import { DECLARED } from './declared.ts';
 import { isOverdue, listPods } from './observe.ts';
 
 /* Propagates a change to a workload's pods, by a rollout or by refreshing their Secret volumes. */
@@ -34,10 +35,16 @@ export async function rollOut(
     patchType: 'strategic-merge',
   });
   const counts = [status.replicas, status.updatedReplicas, status.readyReplicas];
+  const pods = await listPods(kube, workload);
+  // The pod of the built-in repository may be unable to start, so it is enough that the old one is gone.
+  const isOptional = workload === 'backup' && !DECLARED.awaitsBackups;
+  const isReplaced =
+    counts.every((count = 0) => count === spec.replicas) ||
+    (isOptional && !pods.some((pod) => has(pod, 'Ready')));
   const isComplete =
     status.observedGeneration === metadata.generation &&
-    counts.every((count = 0) => count === spec.replicas) &&
-    (await listPods(kube, workload)).every((pod) => !isEnding(pod) || isOverdue(pod));
+    isReplaced &&
+    pods.every((pod) => !isEnding(pod) || isOverdue(pod));
   if (!isComplete) await retryLater(`the rollout of ${workload} is in progress`);
 }
 

@@ -104,7 +104,7 @@ export class KubernetesShards implements Shards {
     if (!DECLARED.hasApi) return { state: 'prepared' };
     try {
       const { shards, generation } = await this.#links.checkedRouting(shard);
-      const needsBackup = DECLARED.hasBackups && shard > 0 && shards <= shard;
+      const needsBackup = DECLARED.awaitsBackups && shard > 0 && shards <= shard;
       const backup = needsBackup ? await this.#missingBackup(shard) : undefined;
       return {
         state: 'prepared',

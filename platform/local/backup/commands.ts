@@ -12,7 +12,7 @@ import { requireStatus } from '../commands/running.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { isDataDirectory, readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
-import { openRepository } from './repository.ts';
+import { openRepository, workDirectoryOf } from './repository.ts';
 
 interface Scope {
   readonly data: string;
@@ -30,7 +30,7 @@ const directoriesIn = ({ data, shard }: Scope): readonly string[] =>
 
 /** `holdfast backup`: takes a full backup now, and shows its progress until it is verified. */
 export async function now(scope: Scope): Promise<number> {
-  // Fails early if the stack is stopped or backups are not configured, so that the error is not
+  // Fails early if the stack is stopped or backups are off, so that the error is not
   // repeated for every shard.
   await backupPort(scope.data);
   return await onEachShard(directoriesIn(scope), async (data) =>
@@ -49,11 +49,9 @@ async function backupPort(data: string): Promise<number> {
   const { processes } = await requireStatus(data);
   const port = processes.find(({ kind }) => kind === 'backup')?.port;
   if (port === undefined) {
-    throw new Problem(
-      'Backups are not configured. Set BACKUP_REPOSITORY to a directory, s3:… or sftp:…, ' +
-        'and run npx holdfast reload.',
-      { code: 'BACKUP_NOT_CONFIGURED' },
-    );
+    throw new Problem('Backups are off. Set backup.enabled to true, and run npx holdfast reload.', {
+      code: 'BACKUP_NOT_CONFIGURED',
+    });
   }
   return port;
 }
@@ -127,7 +125,7 @@ export async function changes(
     changesIn({
       from,
       to,
-      directory: pathsIn(shardDirectory(data, shard)).backup,
+      directory: workDirectoryOf(shardDirectory(data, shard)),
       openRepository: open,
       ...(isSharded && BY_TIME),
     }),

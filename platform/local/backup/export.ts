@@ -7,7 +7,7 @@ import type { Exporter } from '../../../maintenance/restore/request.ts';
 import { findMysql } from '../programs/programs.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { uploadLatest } from './commands.ts';
-import { openRepository } from './repository.ts';
+import { openRepository, workDirectoryOf } from './repository.ts';
 
 /** Restores on a temporary server in the stack's backup directory. */
 export const exporterAt = ({ data }: Where): Exporter =>
@@ -16,12 +16,12 @@ export const exporterAt = ({ data }: Where): Exporter =>
     const { mysqld } = await findMysql({ cacheDir: CACHE_DIR, report: () => {}, signal });
     await uploadLatest(data);
     const output = new PassThrough();
-    const directory = pathsIn(data).backup;
     const progress = plainProgress(print);
     const done = exportFromBackup(request, {
       repository,
       mysqld,
-      directory,
+      directory: workDirectoryOf(data),
+      scratch: pathsIn(data).backup,
       output,
       progress,
       signal,

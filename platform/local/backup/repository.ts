@@ -1,13 +1,17 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { NOTED, Repository } from '../../../backup/repository/repository.ts';
+import { builtInPaths } from '../../../backup/built-in.ts';
+import { Repository } from '../../../backup/repository/repository.ts';
 import { shardRepository } from '../../../common/deployment/shards.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { UsageError } from '../../../common/terminal/command.ts';
 import { findRestic } from '../programs/programs.ts';
-import { localConfig } from '../stack/config.ts';
+import { shardDirectory } from '../shards/paths.ts';
+import { loadLocalConfig, type LocalConfig, localConfig } from '../stack/config.ts';
 import { isDataDirectory } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
+import { lastConfigured, usesBuiltIn } from './in-use.ts';
 
 const textOf = (path: string): string | undefined =>
   existsSync(path) ? readFileSync(path, 'utf8') : undefined;
@@ -16,7 +20,7 @@ const textOf = (path: string): string | undefined =>
 export interface Repositories {
   /** The repository of the shard whose data directory was given. */
   readonly repository: Repository;
-  /** The repository password, which all shards share. */
+  /** The password of shard 0's repository. All shards of a configured repository share it. */
   readonly password: string;
   readonly ofShard: (shard: number) => Repository;
 }
@@ -27,27 +31,59 @@ function shardIn(dataDir: string): number {
   return number !== undefined && isDataDirectory(dirname(dataDir)) ? Number(number) : 0;
 }
 
+const rootOf = (dataDir: string, shard: number): string =>
+  shard === 0 ? dataDir : dirname(dataDir);
+
 /**
- * Opens the configured repository, or else the one that is recorded in the stack's data directory.
- * @param dataDir the data directory of the stack or of one of its shards. It need not exist.
- * @throws UsageError that says which setting is missing
+ * Whether commands use the built-in repository of a data directory. An empty BACKUP_REPOSITORY
+ * selects it also after the stack has changed to another one.
  */
-export async function openRepository(
-  dataDir: string,
-  shard: number = shardIn(dataDir),
-): Promise<Repositories> {
-  const { backupRepository, backupPassword } = localConfig();
-  const { backup, secrets } = pathsIn(shard === 0 ? dataDir : dirname(dataDir));
-  const location = backupRepository ?? textOf(join(backup, NOTED));
+function isBuiltIn(root: string, { backupRepository }: LocalConfig): boolean {
+  if (backupRepository !== undefined) return false;
+  if (usesBuiltIn(root)) return true;
+  const isSelected = process.env['BACKUP_REPOSITORY'] === '' || lastConfigured(root) === undefined;
+  return isSelected && existsSync(builtInPaths(pathsIn(root).backup).directory);
+}
+
+/** The directory with the local binlog archive of the repository that {@link openRepository} opens. */
+export function workDirectoryOf(dataDir: string): string {
+  const { backup } = pathsIn(dataDir);
+  const root = rootOf(dataDir, shardIn(dataDir));
+  return isBuiltIn(root, loadLocalConfig()) ? builtInPaths(backup).directory : backup;
+}
+
+/** Returns the location and the password of a shard's repository. */
+type Access = (shard: number) => { readonly location: string; readonly password: string };
+
+function builtInAccess(root: string): Access {
+  const pathsOf = (shard: number) => builtInPaths(pathsIn(shardDirectory(root, shard)).backup);
+  const first = textOf(pathsOf(0).passwordFile);
+  if (first === undefined || !existsSync(pathsOf(0).location)) {
+    throw new Problem(
+      `${root} has no backup yet. The first one is taken after startup; check its progress ` +
+        'with npx holdfast status.',
+      { code: 'BACKUP_NOT_FOUND' },
+    );
+  }
+  return (shard) => {
+    const { location, passwordFile } = pathsOf(shard);
+    // restic needs some password even to find out that a shard has no repository.
+    return { location, password: textOf(passwordFile) ?? first };
+  };
+}
+
+function configuredAccess(root: string, config: LocalConfig): Access {
+  const { secrets } = pathsIn(root);
+  const location = config.backupRepository ?? lastConfigured(root);
   if (location === undefined) {
-    const places = 'a directory, s3:… or sftp:…';
     throw new UsageError(
-      `No backup repository is configured. Set BACKUP_REPOSITORY to ${places}.`,
+      `${root} has no backups, and no backup repository is configured. Set BACKUP_REPOSITORY to ` +
+        'a directory, s3:… or sftp:….',
       { code: 'BACKUP_NOT_CONFIGURED' },
     );
   }
   const known = JSON.parse(textOf(secrets) ?? '{}') as { readonly backup?: string };
-  const password = backupPassword ?? known.backup;
+  const password = config.backupPassword ?? known.backup;
   if (password === undefined) {
     throw new UsageError(
       `The backup password was not found in ${secrets}. Set BACKUP_PASSWORD to the ` +
@@ -55,9 +91,24 @@ export async function openRepository(
       { code: 'BACKUP_PASSWORD_INVALID' },
     );
   }
+  return (shard) => ({ location: shardRepository(location, shard), password });
+}
+
+/**
+ * Opens the configured repository, or else the one that the stack in the data directory has used last.
+ * @param dataDir the data directory of the stack or of one of its shards. It need not exist.
+ * @throws UsageError that says which setting is missing, or Problem if there is no backup yet
+ */
+export async function openRepository(
+  dataDir: string,
+  shard: number = shardIn(dataDir),
+): Promise<Repositories> {
+  const config = localConfig();
+  const root = rootOf(dataDir, shard);
+  const accessTo = isBuiltIn(root, config) ? builtInAccess(root) : configuredAccess(root, config);
   const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => {} });
   const cacheDir = join(CACHE_DIR, 'restic');
   const ofShard = (number: number): Repository =>
-    new Repository({ restic, location: shardRepository(location, number), password, cacheDir });
-  return { repository: ofShard(shard), password, ofShard };
+    new Repository({ restic, ...accessTo(number), cacheDir });
+  return { repository: ofShard(shard), password: accessTo(0).password, ofShard };
 }

@@ -7,6 +7,7 @@ import { writeJson } from '../../../common/system/write-json.ts';
 import { defaultOf, fieldAt } from '../../../config/fields.ts';
 import type { LocalConfig } from '../stack/config.ts';
 import { pathsIn } from '../stack/layout.ts';
+import { recordUse } from './in-use.ts';
 
 /** The settings that are neither secret nor at their defaults. */
 export const changedSettings = ({ effective }: LocalConfig): Changed =>
@@ -25,12 +26,13 @@ export const changedSettings = ({ effective }: LocalConfig): Changed =>
 export const settingsFileIn = (dataDir: string): string =>
   join(pathsIn(dataDir).backup, 'settings.json');
 
-/** Gives the backup process the settings to store with the backups. */
+/** Gives the backup process the settings to store with the backups, and records their repository. */
 export function recordSettings(dataDir: string, config: LocalConfig): void {
-  if (config.backupRepository === undefined || config.shard !== undefined) return;
+  if (!config.settings.backup.enabled || config.shard !== undefined) return;
   try {
     mkdirSync(pathsIn(dataDir).backup, { recursive: true, mode: 0o700 });
     writeJson(settingsFileIn(dataDir), changedSettings(config));
+    recordUse(dataDir, config);
   } catch {
     // A full backup volume must not keep the database from starting. The backup process reports it.
   }

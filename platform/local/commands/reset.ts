@@ -8,7 +8,7 @@ import { isDataDirectory, storedSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { leftoversOn } from './running.ts';
 
-/** `holdfast reset`: deletes the data of a stopped stack, but keeps the password of its backups. */
+/** `holdfast reset`: deletes the data of a stopped stack, but keeps the password of a configured repository. */
 export async function reset({
   data: dataDir,
   yes = false,
@@ -34,7 +34,7 @@ export async function reset({
       'them with npx holdfast stop.';
     throw new Problem(text, { code: 'ALREADY_RUNNING' });
   }
-  if (!yes && !(await isConfirmed(`This deletes all data in ${dataDir}.`))) {
+  if (!yes && !(await isConfirmed(`This deletes all data and built-in backups in ${dataDir}.`))) {
     print('Nothing was deleted.');
     return EXIT.failed;
   }

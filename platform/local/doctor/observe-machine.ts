@@ -57,12 +57,12 @@ export interface Machine {
       };
 }
 
-function productsFor({ settings, backupRepository }: LocalConfig): readonly Product[] {
+function productsFor({ settings }: LocalConfig): readonly Product[] {
   const hasApi = !settings.databaseOnly;
   return [
     'mysql',
     ...(hasApi ? (['redis', 'nginx'] as const) : []),
-    ...(backupRepository === undefined ? [] : (['restic'] as const)),
+    ...(settings.backup.enabled ? (['restic'] as const) : []),
     ...(hasApi && settings.edge.virtualIp.enabled
       ? (['keepalived', 'nftables', 'iproute2'] as const)
       : []),

@@ -77,8 +77,9 @@ export class LocalShards implements Shards {
     if (stack === undefined) return { state: 'absent' };
     if (!stack.servesSql) return { state, pending: `shard ${shard} has no primary` };
     if (state === 'started' || hasJoined(stack.dataDir)) return { state };
-    const { backup, operator } = await stack.status();
-    if (backup === undefined || typeof backup?.provenAt === 'string') return { state };
+    const { backup, builtInBackups = false, operator } = await stack.status();
+    if (backup === undefined || builtInBackups || typeof backup?.provenAt === 'string')
+      return { state };
     const problem = backup === null ? 'the backup process is not responding' : backup.problem;
     const since = this.#backupFailsSince.get(shard) ?? performance.now();
     // Tracks how long the new shard's first backup has been failing. The timer resets while a

@@ -2,9 +2,11 @@ import { furtherShards } from '../../../common/deployment/shards.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import type { Progress } from '../../../common/terminal/progress.ts';
+import { backupMode } from '../../../config/sections/backup.ts';
 import { memberDirectory } from '../../../servers/mysql/files.ts';
 import { initializeMembers } from '../../../servers/mysql/initialize.ts';
 import { findInstalled } from '../../../servers/programs/installed.ts';
+import { SAME_SITE_NOTE } from '../../status/health.ts';
 import { prepareEdge } from '../edge.ts';
 import { checkGateway, interruptGateway } from '../gateway.ts';
 import { prepareGatewayTls } from '../gateway/tls.ts';
@@ -97,6 +99,7 @@ export async function bringUp(options: BringUp): Promise<Stack> {
       forgetMaster(pathsIn(dataDir).process(name));
     await release();
     const backupPassword = prepareBackups(dataDir, config, (line) => stack.warnings.push(line));
+    if (backupMode(config.settings) === 'built-in') stack.warnings.push(SAME_SITE_NOTE);
     stack.start({ dataDir, config, secrets, programs, upgrade, network, backupPassword, shards });
     return stack;
   } catch (error) {
@@ -183,7 +186,7 @@ async function find({
   const network = databaseOnly ? undefined : await openVirtualNetwork(config, options);
   const all = databaseOnly ? undefined : await findPrograms(options);
   const found = all ?? (await findMysql(options));
-  if (config.backupRepository !== undefined) await findRestic(options);
+  if (backupMode(config.settings) === 'configured') await findRestic(options);
   const others = all && `, Redis ${all.redisServer.version}, nginx ${all.nginx.version}`;
   progress.done('programs', `MySQL ${found.mysqld.version}${others ?? ''}`);
   return { programs: found, network };

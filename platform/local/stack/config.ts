@@ -38,7 +38,7 @@ export interface LocalConfig extends Topology, Loaded {
   readonly configuredCounts: Counts;
   /** The sources of this configuration, which a reload reads again. */
   readonly sources: Sources;
-  /** An absolute path or a URL. Undefined if backups are off. */
+  /** `backup.repository` as an absolute path or a URL. Undefined if it is empty. */
   readonly backupRepository: string | undefined;
   /** If undefined, the password in the data directory's secrets.json is used. */
   readonly backupPassword: string | undefined;

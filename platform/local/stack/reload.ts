@@ -2,7 +2,9 @@ import { CACHE_DIR } from '../../../common/paths.ts';
 import { changedPaths } from '../../../config/describe.ts';
 import { ConfigError, type Variables } from '../../../config/environment.ts';
 import { fieldAt } from '../../../config/fields.ts';
+import { backupMode } from '../../../config/sections/backup.ts';
 import { validateOptions } from '../../../servers/mysql/options.ts';
+import { movingNotes, usesBuiltIn } from '../backup/in-use.ts';
 import { prepareEdge } from '../edge.ts';
 import { checkOwnCertificate, prepareGatewayTls } from '../gateway/tls.ts';
 import { checkNameCase } from '../mysql/name-case.ts';
@@ -34,20 +36,22 @@ export type ReloadReport =
   | { readonly error: string; readonly code: string; readonly problems?: readonly string[] };
 
 /**
- * Returns the backup password. If there is none yet, generates and stores one.
- * @param warn prints one line of the notice that says where a new password is stored. The notice is
+ * Returns the password of the configured backup repository. If there is none yet, generates and stores one.
+ * @param warn prints one line of the notices on a new password or a changed repository. They are
  * split into short lines, because the terminal truncates long ones.
- * @returns undefined if backups are off
+ * @returns undefined if no configured repository is in use
  */
 export function prepareBackups(
   dataDir: string,
   config: LocalConfig,
   warn: (line: string) => void,
 ): string | undefined {
-  if (config.backupRepository === undefined) return undefined;
+  if (config.shard === undefined) for (const line of movingNotes(dataDir, config)) warn(line);
+  if (backupMode(config.settings) !== 'configured') return undefined;
   const { secrets: path } = pathsIn(dataDir);
   const { password, isNew } = backupPassword(path, config.backupPassword);
-  if (isNew) {
+  // A restored stack may have a password that nobody has been told about.
+  if (isNew || (usesBuiltIn(dataDir) && config.backupPassword === undefined)) {
     warn('STORE THE BACKUP PASSWORD IN A SECOND PLACE.');
     warn('Restores need this password. It is the "backup" entry in');
     warn(path);
@@ -100,7 +104,7 @@ export async function reloadedParts(
     );
   checkNameCase({ ...parts, config });
   await validateForMembers(parts, config);
-  if (config.backupRepository !== undefined)
+  if (backupMode(config.settings) === 'configured')
     await findRestic({ cacheDir: CACHE_DIR, report: () => {} });
   checkOwnCertificate(config.settings);
   prepareGatewayTls(parts.dataDir, config.settings);

@@ -50,7 +50,7 @@ export function stackSpecs(parts: StackDependencies): readonly ProcessSpec[] {
     ),
     ...numbered('mysql').map((member) => (now: StackDependencies) => syncProxySpec(now, member)),
     operatorSpec,
-    ...(config.backupRepository === undefined ? [] : [backupSpec]),
+    ...(config.settings.backup.enabled ? [backupSpec] : []),
     ...gatewayIndexes(config.settings).map(
       (index) => (now: StackDependencies) => gatewaySpec(now, index),
     ),

@@ -4,6 +4,7 @@ import { furtherShards } from '../../../common/deployment/shards.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import { identify } from '../../../common/system/processes.ts';
+import { backupMode } from '../../../config/sections/backup.ts';
 import { TIERS } from '../../../config/sections/counts.ts';
 import { runInline } from '../../../maintenance/inline.ts';
 import { scale } from '../../../maintenance/scale/operation.ts';
@@ -378,6 +379,7 @@ export class Stack {
     const known = {
       url: this.url,
       ...(databaseOnly && { databaseOnly }),
+      ...(backupMode(settings) === 'built-in' && { builtInBackups: true as const }),
       ...(gateway && { gateway: { ...gateway, caFile: gatewayCaFile(this.dataDir, settings) } }),
       dataDir: this.dataDir,
       basePort: this.config.basePort,

@@ -121,6 +121,7 @@ export class OwnStack extends CliStack implements FaultInjectors {
       CACHE: cache ?? 'sentinel',
       // Always set these, to override any values in `.env`.
       BACKUP_REPOSITORY: repository,
+      HOLDFAST_BACKUP_ENABLED: String(repository !== ''),
       HOLDFAST_DATABASE_ONLY: 'false',
       HOLDFAST_MYSQL_SHARDS: String(shards),
       ...(needs === 'virtual IP' && { HOLDFAST_EDGE_VIRTUAL_IP_ENABLED: 'true' }),

@@ -25,7 +25,7 @@ export interface StackDependencies {
   readonly network?: VirtualNetwork | undefined;
   /** The number of shards that the web processes are configured with. Default: 1. */
   readonly shards?: number;
-  /** The password for backups, or undefined if backups are off. */
+  /** The password of the configured backup repository, if one is in use. */
   readonly backupPassword: string | undefined;
 }
 

@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { builtInPaths } from '../../../../backup/built-in.ts';
 import {
   passwordVariable,
   SETTINGS_VARIABLE,
 } from '../../../../common/deployment/gateway-settings.ts';
+import { BUILT_IN_VARIABLE } from '../../../../common/deployment/kubernetes.ts';
 import { Problem } from '../../../../common/errors/problem.ts';
 import { keptAlive, requestSelfTest, signedVerdict } from '../../../../common/health/self-test.ts';
 import { endpointsText, membersText } from '../../../../common/mysql/members.ts';
@@ -18,6 +20,7 @@ import {
   SYNC_PROXY_NODE_OPTIONS,
   SYNC_PROXY_PROGRAM,
 } from '../../../../servers/sync-proxy/launch.ts';
+import { withRestic } from '../../backup/restic.ts';
 import { settingsFileIn } from '../../backup/settings-file.ts';
 import { accessVariables, certificateDirectory } from '../../edge.ts';
 import { gatewayAddress, gatewayMetricsEndpoints, interruptGateway } from '../../gateway.ts';
@@ -132,7 +135,7 @@ export function operatorSpec({ dataDir, config, secrets }: StackDependencies): P
     INITIALISED_MARK: pathsIn(dataDir).initializedMark,
     HISTORY_FILE: pathsIn(dataDir).history.operator,
     SHARD: String(config.shard?.number ?? 0),
-    ...(config.backupRepository !== undefined && { BACKUPS: 'on' }),
+    ...(config.settings.backup.enabled && { BACKUPS: 'on' }),
     WARM_UP_SECONDS: String(config.settings.mysql.warmUpSeconds),
     GATEWAY_METRICS: endpointsText(
       gatewayMetricsEndpoints(config.shard?.installation ?? config.settings),
@@ -183,22 +186,26 @@ export function syncProxySpec(
 
 export function backupSpec(parts: StackDependencies): ProcessSpec {
   const { dataDir, config, secrets, backupPassword = '' } = parts;
-  const { backupRepository = '' } = config;
+  const { backupRepository } = config;
+  const { backup } = pathsIn(dataDir);
+  const directory = backupRepository === undefined ? builtInPaths(backup).directory : backup;
   const port = portsFrom(config.basePort).backup;
   const env = {
     BACKUP_PORT: String(port),
     MYSQL_MEMBERS: membersText(membersFrom(config.basePort)),
     MYSQL_SERVICE_PASSWORD: secrets.mysql.service,
     MYSQL_REPLICATION_PASSWORD: secrets.mysql.replication,
-    BACKUP_REPOSITORY: backupRepository,
+    [BUILT_IN_VARIABLE]:
+      backupRepository === undefined ? `${config.settings.backup.builtInMiB}` : '',
+    BACKUP_REPOSITORY: backupRepository ?? '',
     BACKUP_PASSWORD: backupPassword,
     BACKUP_UPLOAD_SECONDS: String(config.settings.backup.uploadSeconds),
     BACKUP_CLONE_MIB_PER_SECOND: String(config.settings.backup.cloneMiBPerSecond),
     BACKUP_SETTINGS_FILE: settingsFileIn(dataDir),
-    BACKUP_FOLDER: pathsIn(dataDir).backup,
+    BACKUP_FOLDER: backup,
     ...(parts.upgrade && { [MYSQL_PROGRAMS]: JSON.stringify(mysqlOf(parts)) }),
   };
-  return ownSpec(dataDir, {
+  const spec = ownSpec(dataDir, {
     name: 'backup',
     kind: 'backup',
     port,
@@ -208,8 +215,9 @@ export function backupSpec(parts: StackDependencies): ProcessSpec {
     // Leaves the backup process time to upload its last binary log events.
     stopTimeoutMs: 15_000,
     patience: { silentMs: 10_000, busyMs: 60_000, everyMs: 2000 },
-    health: { createTest: selfTestOn(dataDir, port), files: [join(env.BACKUP_FOLDER, 'archive')] },
+    health: { createTest: selfTestOn(dataDir, port), files: [join(directory, 'archive')] },
   });
+  return withRestic(spec);
 }
 
 export const followerSpec = (dataDir: string, port: number): ProcessSpec =>
