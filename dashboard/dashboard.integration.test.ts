@@ -1,18 +1,21 @@
 import assert from 'node:assert/strict';
+import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { after, before, test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
 import { ALIVE_LOCK, LEASE_TABLE } from '../common/names.ts';
-import { stateOf } from '../common/system/processes.ts';
+import { commandLine, stateOf } from '../common/system/processes.ts';
 import { untilPrinted } from '../harness/cli.ts';
 import { freePorts } from '../harness/ports.ts';
 import { set, TestStack } from '../harness/testing/stack.ts';
 import { waitFor } from '../harness/wait.ts';
 import { Link } from '../platform/local/links/link.ts';
+import { pathsIn } from '../platform/local/stack/layout.ts';
 import { startLoad } from '../service/testing/load.ts';
 import { slowTest } from '../testing/tiers.ts';
 import type { Fault, Scenario } from './protocol.ts';
+import { assertAgreement } from './testing/agreement.ts';
 import { connectApplication } from './testing/application.ts';
 import {
   assertAccessible,
@@ -23,10 +26,11 @@ import {
   openPage,
   SCREENS,
 } from './testing/browser.ts';
+import { assertOnlyForKey } from './testing/canary.ts';
+import { press as pressOn, runEpisodes } from './testing/episodes.ts';
 import { overlapsOn } from './testing/overlaps.ts';
 import { assertRefusesEverything } from './testing/read-only.ts';
 import { Visitor } from './testing/visitor.ts';
-import { FAULTS } from './world/faults.ts';
 
 const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
 
@@ -52,10 +56,8 @@ after(async () => {
 const textOf = async (id: string): Promise<string> => (await page.textContent(`#${id}`)) ?? '';
 const titled = (words: string, on = page): Promise<unknown> =>
   on.waitForSelector(`#headline:has-text("${words}")`);
-const shown = (part: string, state: string): Promise<unknown> =>
-  page.waitForSelector(`#${part}[data-state=${state}]`);
-/** Waits until all 16 components are up. */
-const allUp = (): Promise<unknown> => page.locator('.part[data-state=up]').nth(15).waitFor();
+/** Waits until the stack is healthy, and the page says so. */
+const allUp = (): Promise<void> => assertAgreement(stack, page, /^Healthy/);
 const pidOf = async (part: string): Promise<number> => (await stack.processNamed(part)).pid ?? 0;
 
 /** Opens the dashboard in the shared tab, unless it is open, and waits for its test load. */
@@ -73,44 +75,41 @@ async function allIsRight(): Promise<void> {
 
 /** Returns the first component with the given kind and role, such as `mysql` and `replica`. */
 async function partIn(kind: string, role: string): Promise<string> {
-  const card = page.locator(`.part[id^=${kind}][data-state=up][data-role=${role}]`).first();
+  const card = page.locator(`.part[id^=${kind}][data-level=healthy][data-role=${role}]`).first();
   return (await card.getAttribute('id')) ?? '';
 }
 
-/**
- * Clicks a component's card and then an action, and waits for the effect. A fault is detected by
- * its event log entry, because some components recover before the card shows the fault.
- */
 async function press(part: string, action: Fault | 'back'): Promise<void> {
-  const done = action === 'back' ? '' : FAULTS[action].done;
-  const entries = page.locator(`#log span:has-text("${part} ${done}")`);
-  const before = await entries.count();
-  await page.click(`#${part}`);
-  await page.click(`#actions [data-do=${action}]`);
-  await (action === 'back' ? shown(part, 'up') : entries.nth(before).waitFor());
+  await pressOn(page, part, action);
+  if (action === 'back') await page.waitForSelector(`#${part}[data-fault=""]`);
 }
 
-/** Waits until another member has taken over. Exits slow motion if it is still playing. */
-async function takeover(): Promise<void> {
-  const toLive = page.click('#explanation button:has-text("Back to live")', { timeout: 10_000 });
-  await toLive.catch(() => undefined);
-  await titled('took over after');
-}
+const takeover = (from: string): Promise<unknown> =>
+  page.waitForSelector(`#failover-of:has-text("${from} →")`);
 
-/** Starts a scenario, and waits until a component is down. */
 async function startScenario(scenario: Scenario): Promise<void> {
-  const broken = page.waitForSelector('.part:not([data-state=up])');
-  await Promise.all([broken, page.click(`[data-scenario=${scenario}]`)]);
+  const [response] = await Promise.all([
+    page.waitForResponse('**/order'),
+    page.click(`[data-scenario=${scenario}]`),
+  ]);
+  assert.equal(response.status(), 204);
 }
 
 test(
-  'redirects browsers from the service root to the dashboard, but not API clients',
+  'redirects browsers from the service root to the dashboard without its key, but not API clients',
   OPTIONS,
   async () => {
     await page.goto(stack.url);
     assert.equal(page.url(), stack.dashboardUrl);
-    await shown('mysql-0', 'up');
-    await page.waitForSelector('#no-key');
+    await page.waitForSelector('.part[data-role=primary]');
+    await page.waitForSelector('#cluster:has-text("primary mysql-")');
+    await page.waitForSelector('#no-key:has-text("npx holdfast dashboard")');
+    assert.equal(await page.locator('button:not(.part):visible, .load:visible').count(), 0);
+    assert.equal(await textOf('rate'), 'test load is off');
+    if (SHOTS !== undefined) await page.screenshot({ path: join(SHOTS, 'no-key.png') });
+    const { pid, processes } = await stack.status();
+    const commands = [pid, ...processes.map((one) => one.pid ?? pid)].map(commandLine).join();
+    assert.ok(!commands.includes(stack.dashboardLink.split('#key=')[1] ?? ''));
     await page.goto('about:blank');
     const program = await fetch(`${stack.url}/`, { redirect: 'manual' });
     const [type] = program.headers.get('content-type')?.split(';') ?? [];
@@ -121,16 +120,6 @@ test(
   },
 );
 
-/** Kills the primary from the dashboard, and waits until the dashboard shows the failure. */
-const killAndSee = (primary: string): Promise<void> =>
-  page.evaluate(`new Promise((resolve) => {
-  const card = document.getElementById('${primary}');
-  new MutationObserver(() => {
-    if (card.dataset.state === 'dead') resolve();
-  }).observe(card, { attributes: true });
-  document.querySelector('[data-scenario=primary-kill]').click();
-})`);
-
 test('killing the primary from the dashboard causes no client errors', OPTIONS, async (context) => {
   await openDashboard();
   await page.waitForSelector('#twice-of:has-text("all rows verified")');
@@ -140,13 +129,10 @@ test('killing the primary from the dashboard causes no client errors', OPTIONS, 
   await application?.query('BEGIN');
   await application?.query('INSERT INTO orders VALUES (1)');
   const endLoad = startLoad([stack.url], { writers: 3, readers: 2 });
-  await killAndSee(before?.primary ?? '');
-  await takeover();
+  await startScenario('primary-kill');
+  await takeover(before?.primary ?? '');
   const { acknowledged, failures, reads } = await endLoad();
   const { operator: now } = await stack.status();
-  const headline = await textOf('headline');
-  const expected = `^${now?.primary} took over after .* No request failed\\.$`;
-  assert.match(headline, new RegExp(expected));
   assert.notEqual(now?.primary, before?.primary);
   await allIsRight();
   assert.deepEqual(failures, []);
@@ -154,8 +140,17 @@ test('killing the primary from the dashboard causes no client errors', OPTIONS, 
   const sql = "SELECT address FROM holdfast.property WHERE address LIKE 'load %'";
   const rows = await stack.query(sql, now?.primary ?? '');
   assert.deepEqual(rows.toSorted(), acknowledged.toSorted(), 'each write was done once');
-  await page.waitForSelector('#log small:text("1 transaction replayed.")');
-  assert.equal(await page.textContent('[data-figure=replay]'), '1');
+  await page.waitForSelector('[data-figure=replay]:text-is("1")');
+
+  // The status, the figure, the event, the panel and a second viewer have the same duration.
+  const [, duration] = /^last failover .*, (\S+ s)$/m.exec(await stack.output('status')) ?? [];
+  assert.equal(await textOf('failover-duration'), duration);
+  await page.waitForSelector(`#log [data-code=FAILOVER]:has-text("duration: ${duration}")`);
+  await page.locator('#failovers').scrollIntoViewIfNeeded();
+  await page.waitForSelector(`#failovers td:text-is("${duration}")`);
+  const second = await Visitor.at(stack.dashboardUrl);
+  context.after(() => second.leave());
+  await second.shows('the duration', (view) => view.lastFailover?.duration === duration, 20_000);
 });
 
 test(
@@ -207,7 +202,7 @@ slowTest(
     for (const name of ['web-0', 'operator', primary]) {
       const pid = await pidOf(name);
       await press(name, 'cut');
-      if (name === primary) await takeover();
+      if (name === primary) await takeover(primary);
       assert.deepEqual([stateOf(pid), await pidOf(name)], ['runs', pid]);
       await press(name, 'back');
     }
@@ -224,21 +219,23 @@ slowTest(
     await allUp();
     const frozen = await partIn('mysql', 'primary');
     await startScenario('primary-freeze');
-    await takeover();
+    await takeover(frozen);
     assert.equal(stateOf(await pidOf(frozen)), 'stopped');
-    await page.click('#explanation button:has-text("Recover it")');
+    await page.click('#help button');
     await allUp();
 
     const master = await partIn('redis', 'master');
     const pid = await pidOf(master);
     await startScenario('master-kill');
+    await waitFor('the restart', async () => ![0, pid].includes(await pidOf(master)));
     await allUp();
     assert.notEqual(await pidOf(master), pid);
     assert.notEqual(await partIn('redis', 'master'), '');
 
     const before = new Map((await stack.status()).processes.map(({ name, pid }) => [name, pid]));
+    const primary = await stack.primary();
     await startScenario('one-of-everything');
-    await takeover();
+    await takeover(primary);
     await allUp();
     const { processes } = await stack.status();
     const changed = processes.filter(({ name, pid }) => before.get(name) !== pid);
@@ -248,13 +245,14 @@ slowTest(
     for (const kind of ['mysql', 'nginx', 'redis', 'web']) assert.ok(kinds.has(kind), kind);
 
     await startScenario('surprise');
-    // Click the recovery button if the random fault will not end by itself. The supervisor never
-    // ends a network partition, and does not restart a frozen MySQL, Redis or Sentinel process.
-    const stays = page.locator(
-      '.part[data-state=cut], ' +
-        '.part:is([id^=mysql], [id^=redis], [id^=sentinel])[data-state=frozen]',
-    );
-    if ((await stays.count()) > 0) await page.click('#explanation button:has-text("Recover it")');
+    // Some faults end by themselves, and the others have a recovery button.
+    const recover = "document.querySelector('#help button')?.click()";
+    const isWell = async (): Promise<boolean> => {
+      await sleep(3000);
+      await page.evaluate(recover);
+      return (await textOf('level')) === 'Healthy' && (await textOf('help')) === '';
+    };
+    await waitFor('the recovery', isWell, 90_000);
     await allUp();
     await allIsRight();
   },
@@ -267,7 +265,6 @@ test(
     await openDashboard();
     for (const name of ['nginx-0', 'nginx-1']) await press(name, 'kill');
     await allUp();
-    await page.waitForSelector('#verdict[data-serving=true]');
     await allIsRight();
   },
 );
@@ -284,15 +281,16 @@ test(
       await link.close();
     });
     await far.goto(`http://127.0.0.1:${port}/${new URL(stack.dashboardLink).hash}`);
-    await titled('holdfast runs on your machine', far);
-    await sleep(2000);
+    await titled('primary mysql-', far);
+    await far.waitForSelector('#timeline .area');
     link.cut();
-    await titled('No connection since', far);
-    assert.equal(await far.textContent('#serving'), 'Unknown');
+    await titled('no connection since', far);
+    assert.equal(await far.textContent('#level'), 'Unknown');
+    assert.equal(await far.isVisible('#mysql-0'), false);
     // Make the gap in the timeline wide enough for its "no data" label.
-    await sleep(3000);
+    await sleep(2000);
     link.mend();
-    await titled('holdfast runs on your machine', far);
+    await titled('primary mysql-', far);
     await far.waitForSelector('#timeline text:has-text("no data")');
   },
 );
@@ -337,7 +335,7 @@ test(
         bytes += Number(response.headers()['content-length'] ?? 0);
       });
       await one.goto(stack.dashboardLink);
-      await one.waitForSelector('#mysql-0[data-state=up]');
+      await one.waitForSelector('#mysql-0[data-level=healthy]');
       await assertAccessible(one, 'sentinel-2');
       await one.keyboard.press('Escape');
       assert.equal(await one.evaluate('document.activeElement.id'), 'sentinel-2');
@@ -352,6 +350,27 @@ test(
   },
 );
 
+/** Compares the page with the status through generated sequences of faults, under the test load. */
+async function compareWithStatus(context: TestContext, seeds: readonly number[]): Promise<void> {
+  await page.goto(stack.dashboardLink);
+  await page.click('.load label:has-text("gentle")');
+  for (const seed of seeds)
+    await runEpisodes({ stack, page }, seed, (text) => context.diagnostic(text));
+  assert.deepEqual([await textOf('lost'), await textOf('twice')], ['0', '0']);
+}
+
+test(
+  'through faults, a pause and switchovers, the page agrees with holdfast status',
+  OPTIONS,
+  (context) => compareWithStatus(context, [1]),
+);
+
+slowTest(
+  'the page agrees with holdfast status through long sequences',
+  { ...OPTIONS, timeout: 900_000 },
+  (context) => compareWithStatus(context, [2, 3, 4, 5, 6, 7]),
+);
+
 const adminUrlIn = (output: string): string =>
   /http:\S+#key=\S+/.exec(output)?.[0] ?? assert.fail(output);
 
@@ -362,19 +381,49 @@ async function footprint(): Promise<unknown> {
   return [await stack.query('SELECT @@global.gtid_executed'), pids];
 }
 
+/** Blocks writes with a lock, and puts `canary` into an account, a table, a statement and a log. */
+async function plantCanary(): Promise<void> {
+  const uri = await stack.output('database', 'create', 'canary');
+  const [holder, waiter] = [await stack.logIn({ uri }), await stack.logIn({ uri })];
+  await holder.query('CREATE TABLE canary_table (id INT PRIMARY KEY)');
+  await holder.query('LOCK TABLES canary_table READ');
+  void waiter
+    .query("INSERT INTO canary_table VALUES (LENGTH('canary_text'))")
+    .catch(() => undefined);
+}
+
+async function assertCanaryOnlyForKey(link: string): Promise<void> {
+  await stack.until('the blocker', ({ operator }) => operator?.situation === 'blocked');
+  appendFileSync(pathsIn(stack.dataDir).log('mysql-0'), 'canary_line\n');
+  await assertOnlyForKey(link, [
+    /canary@127/,
+    /canary\.canary_table/,
+    /canary_text/,
+    /canary_line/,
+  ]);
+}
+
 test(
-  'after three failovers and a restart, a read-only dashboard shows them and the sessions, and changes nothing',
+  'a canary reaches only viewers with the key, and a read-only dashboard reports a stop, shows the history and sessions, and changes nothing',
   OPTIONS,
   async (context) => {
     await page.goto('about:blank');
-    let epoch = (await stack.healthy()).operator?.epoch ?? 0;
-    // Earlier tests have caused some failovers already. The first promotion is none.
-    for (; epoch < 4; epoch += 1) {
-      stack.signal(await stack.primary(), 'SIGKILL');
-      await stack.until('a failover', ({ operator }) => (operator?.epoch ?? 0) > epoch);
-      await stack.healthy();
-    }
+    const command = stack.holdfast('dashboard', '--read-only');
+    context.after(() => command.child.kill('SIGKILL'));
+    await Promise.all([untilPrinted(command, /Press Ctrl-C/), plantCanary()]);
+    const readOnlyLink = adminUrlIn(command.output());
+    await Promise.all([stack.dashboardLink, readOnlyLink].map(assertCanaryOnlyForKey));
+    await page.goto(readOnlyLink);
+    await assertAgreement(stack, page, /^Critical \/ blocked.*canary_table/);
+    if (SHOTS !== undefined) await page.screenshot({ path: join(SHOTS, 'blocked.png') });
+    const epoch = (await stack.status()).operator?.epoch ?? 0;
+
     await stack.stop();
+    await page.waitForSelector('#state:text-is("not running")');
+    assert.equal(await textOf('level'), 'Stopped');
+    assert.equal(await page.locator('.part:visible').count(), 0);
+    if (SHOTS !== undefined) await page.screenshot({ path: join(SHOTS, 'stopped.png') });
+    await page.goto('about:blank');
     await stack.start(...set('local.dashboard=read-only'));
     await stack.healthy();
 
@@ -393,15 +442,13 @@ test(
     );
     const before = await footprint();
 
-    const command = stack.holdfast('dashboard', '--read-only');
-    context.after(() => command.child.kill('SIGKILL'));
-    await untilPrinted(command, /Press Ctrl-C/);
     // The dashboards of `holdfast dashboard --read-only` and of `holdfast start`.
-    const links = [command.output(), await stack.output('dashboard')].map(adminUrlIn);
+    const links = [readOnlyLink, adminUrlIn(await stack.output('dashboard'))];
+    assert.equal(links[1], stack.dashboardLink);
     for (const link of links) {
       const admin = await Visitor.at(link);
       context.after(() => admin.leave());
-      await admin.heard('parts', ({ parts }) => parts.length > 0, 60_000);
+      await admin.shows('the processes', ({ parts }) => parts.length > 0, 60_000);
       await assertRefusesEverything(admin);
       assert.match(await (await admin.request('GET', 'sessions')).text(), /audit on audit/);
     }
@@ -409,8 +456,7 @@ test(
     const one = await browser.newPage({ ...SCREENS[1], reducedMotion: 'reduce', bypassCSP: true });
     context.after(() => one.close());
     await one.goto(links[1] ?? '');
-    await one.waitForSelector('#headline:has-text("is the primary")');
-    await one.waitForSelector('#serving:text-is("Running")');
+    await one.waitForSelector('#verdict[data-level=healthy]');
     assert.equal(await one.textContent('#rate'), 'read-only');
     await one.click('#mysql-0');
     await one.waitForSelector('#actions-facts dd');
@@ -420,7 +466,7 @@ test(
     await one.waitForSelector('#sessions tr:has-text("blocks 1 session"):has-text("is closed")');
     await one.waitForSelector('#sessions tr:has-text("waits for thread"):has-text("<b>bold</b>")');
     await one.locator('#failovers').scrollIntoViewIfNeeded();
-    for (const number of [2, 3, 4])
+    for (let number = 2; number <= epoch; number += 1)
       await one.waitForSelector(`#failovers small:text-is("epoch ${number}")`);
     assert.deepEqual(await overlapsOn(one), []);
     if (SHOTS !== undefined)

@@ -32,16 +32,16 @@ slowTest(
       await page.textContent('#endpoint'),
       `127.0.0.1:${(await stack.status()).gateway?.port}`,
     );
-    assert.equal(await page.textContent('#serving'), 'Serving');
+    await page.waitForSelector('#verdict[data-level=healthy]');
     assert.equal(await page.isVisible('#clients'), false);
 
     // The primary is lost while this statement runs, so it is held and sent again.
     const held = reader.query('SELECT SLEEP(5) AS interrupted');
     await page.evaluate("document.querySelector('[data-scenario=primary-kill]').click()");
     assert.deepEqual((await held)[0], [{ interrupted: 0 }]);
-    await page.waitForSelector('#log span:has-text("The gateway held 1 statement and ")');
+    await page.waitForSelector('#log [data-code=FAILOVER]:has-text("1 aborted, 1 closed")');
     await page.waitForSelector('[data-figure=errors]:text-is("2")');
-    await page.waitForSelector('#timeline text:has-text("gateway held 1")');
+    await page.waitForSelector('[data-figure=held]:text-is("1")');
     await page.waitForSelector('[data-figure=resume]:text-is("1")');
     await page.waitForSelector('[data-figure=replay]:text-is("1")');
     await writer.query('COMMIT');
@@ -66,11 +66,11 @@ slowTest(
     );
 
     await page.click('#gateway-0');
-    await page.waitForSelector('#actions-facts dt:text("recoveries")');
+    await page.waitForSelector('#actions-facts dt:text("process")');
     await page.click('#actions [data-do=kill]');
-    await page.waitForSelector('#log span:text("gateway-0 is back")');
+    await page.waitForSelector('#log [data-code=PROCESS_RESTARTED]:has-text("gateway-0")');
     assert.notEqual((await stack.processNamed('gateway-0')).pid, gateways[0]?.pid);
     assert.equal(await page.textContent('[data-figure=errors]'), '2');
-    assert.equal(await page.locator('#log span:has-text("test clients")').count(), 0);
+    assert.equal(await page.textContent('#client-problem'), '');
   },
 );

@@ -6,8 +6,8 @@ import { slowTest } from '../testing/tiers.ts';
 import { assertNoViolations, findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
 import { MARKUP, openFakeInstallation } from './testing/installation.ts';
 import { overlapsOn } from './testing/overlaps.ts';
-import { part as partNamed } from './testing/part.ts';
-import { openScene, virtualIpAt, type Counts, type Scene } from './testing/scene.ts';
+import { openScene, virtualIpAt, type Scene } from './testing/scene.ts';
+import { MYSQL_ONLY, shardsOf, type Counts } from './testing/status.ts';
 
 const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
 /** If set, a screenshot of each layout is saved in this directory. */
@@ -47,7 +47,7 @@ async function visit(context: TestContext, width: number): Promise<readonly [Sce
  * Scales the stack, and waits until the dashboard shows exactly the expected processes, in order.
  */
 async function scale(scene: Scene, page: Page, counts: Counts): Promise<void> {
-  scene.scale(counts);
+  scene.show(counts);
   const { gateway, ...others } = counts;
   const names = Object.entries({ ...others, mysql: 3, operator: 1, gateway }).flatMap(
     ([kind, count]) =>
@@ -55,7 +55,7 @@ async function scale(scene: Scene, page: Page, counts: Counts): Promise<void> {
         kind === 'operator' ? kind : `${kind}-${index}`,
       ),
   );
-  await page.waitForFunction(`[...document.querySelectorAll('.part[data-state=up]')]
+  await page.waitForFunction(`[...document.querySelectorAll('.part[data-level=healthy]')]
     .filter((card) => card.checkVisibility())
     .map((card) => card.querySelector('.name').textContent).join() === '${names.join()}'`);
   if (gateway > 0) await page.waitForSelector(`#gateway-${gateway - 1}:has-text("2,000 clients")`);
@@ -90,20 +90,19 @@ for (const width of [1440, 390, 1200]) {
       await assertNoOverlap(page, Object.values(counts).join('-'));
     }
     await scale(scene, page, LARGER);
-    scene.tell({ kind: 'virtual-ip', at: Date.now(), virtualIp: virtualIpAt(1, 3) });
+    const troubles = [
+      [['web-11', 'redis-3', 'sentinel-4', 'gateway-1', 'mysql-1'], { state: 'backing-off' }],
+      [['web-3', 'redis-1', 'gateway-0'], { health: 'silent' }],
+      [['nginx-2'], { problem: 'cannot reach the next layer', inService: false }],
+      [['mysql-2'], { role: 'unreachable' }],
+    ] as const;
+    const rows = Object.fromEntries(
+      troubles.flatMap(([names, row]) => names.map((name) => [name, row])),
+    );
+    const status = { virtualIp: virtualIpAt(1, 3) };
+    scene.show(LARGER, { rows, status, frozen: ['nginx-0', 'mysql-2'] });
     await page.waitForSelector('#nginx-1[data-holds=true]');
-    for (const part of ['web-11', 'redis-3', 'sentinel-4', 'gateway-1']) {
-      scene.tell({ kind: 'fault', at: Date.now(), part, fault: 'kill' });
-    }
-    scene.tell({ kind: 'fault', at: Date.now(), part: 'nginx-0', fault: 'pause' });
-    const trouble = { problem: 'cannot reach the next layer', isWithdrawn: true } as const;
-    const parts = ['nginx-2', 'web-3', 'redis-1', 'gateway-0', 'mysql-2'].map((name) => ({
-      ...partNamed(name),
-      ...trouble,
-    }));
-    scene.tell({ kind: 'parts', at: Date.now(), parts });
-    await page.waitForSelector('#nginx-0[data-state=frozen]');
-    await page.waitForSelector('#nginx-2[title="nginx-2 cannot reach the next layer."]');
+    await page.waitForSelector('#nginx-2[title$="because it cannot reach the next layer"]');
     await assertNoOverlap(page, 'faults');
   });
 
@@ -112,21 +111,11 @@ for (const width of [1440, 390, 1200]) {
     await scale(scene, page, DEFAULT);
     assert.equal(await page.isVisible('#shards'), false);
     for (const count of [3, 8]) {
-      scene.addShards(count);
-      await page
-        .locator('.shard[data-health=healthy]')
-        .nth(count - 1)
-        .waitFor();
-      scene.tell({
-        kind: 'fault',
-        at: Date.now(),
-        shard: count - 1,
-        part: 'mysql-0',
-        fault: 'kill',
-      });
-      scene.tell({ kind: 'fault', at: Date.now(), shard: 1, part: 'mysql-2', fault: 'freeze' });
-      await page.click(`[data-shard="${count - 1}"][data-health=down]`);
-      await page.waitForSelector('#mysql-0[data-state=dead]');
+      scene.show(DEFAULT, { status: { shards: shardsOf(count, count - 1) } });
+      scene.show(MYSQL_ONLY, { rows: { 'mysql-0': { state: 'backing-off' } } }, count - 1);
+      await page.click(`[data-shard="${count - 1}"][data-level=critical]`);
+      await page.waitForSelector('#mysql-0[data-state=backing-off]');
+      assert.equal(await page.textContent('#level'), 'Critical');
       await assertNoOverlap(page, `${count}-shards`);
     }
   });
@@ -139,14 +128,11 @@ test(
     const [scene, page] = await visit(context, 1440);
     await scale(scene, page, LARGE);
     await page.addStyleTag({
-      content:
-        '#redis-4 { top: -15px } #web-7 .name { letter-spacing: 12px; width: 0 } ' +
-        '#mysql-0::after { top: 20px; right: 90px }',
+      content: '#redis-4 { top: -15px } #web-7 .name { letter-spacing: 12px; width: 0 }',
     });
     const found = await overlapsOn(page);
     assert.ok(found.includes('redis-3 overlaps redis-4'), found.join('\n'));
     assert.ok(found.includes('"web-7" overflows web-7'), found.join('\n'));
-    assert.ok(found.includes('a badge covers "mysql-0"'), found.join('\n'));
   },
 );
 
@@ -179,25 +165,25 @@ test(
   async (context) => {
     const [scene, page] = await visit(context, 1440);
     await scale(scene, page, DEFAULT);
-    assert.deepEqual(await page.evaluate(REACHED), ['nginx-0', 'nginx-1']);
-    scene.tell({ kind: 'virtual-ip', at: Date.now(), virtualIp: virtualIpAt(0, 2) });
+    const reached = (names: string) => page.waitForFunction(`${REACHED}.join() === '${names}'`);
+    await reached('nginx-0,nginx-1');
+    scene.show(DEFAULT, { status: { virtualIp: virtualIpAt(0, 2) } });
     await page.waitForSelector('#nginx-0[data-holds=true]');
     assert.deepEqual(await page.locator('.vrrp').allTextContents(), [
       '198.151.100.200 priority 200',
       'backup priority 175',
     ]);
-    assert.deepEqual(await page.evaluate(REACHED), ['nginx-0']);
+    await reached('nginx-0');
     assert.equal(await page.isDisabled('#edge-resume'), true);
 
     await page.click('button:text("Pause the master nginx")');
-    scene.tell({ kind: 'fault', at: Date.now(), part: 'nginx-0', fault: 'pause' });
-    await page.waitForSelector(
-      '#headline:text("nginx-0 was paused. No nginx holds the virtual IP.")',
-    );
+    const frozen = ['nginx-0'];
+    scene.show(DEFAULT, { frozen, status: { virtualIp: { ...virtualIpAt(0, 2), holder: null } } });
+    await page.waitForSelector('#warnings .red:has-text("no holder")');
     assert.deepEqual(await page.evaluate(REACHED), []);
-    scene.tell({ kind: 'virtual-ip', at: Date.now(), virtualIp: virtualIpAt(1, 2) });
+    scene.show(DEFAULT, { frozen, status: { virtualIp: virtualIpAt(1, 2) } });
     await page.waitForSelector('#nginx-1 .vrrp b:text("198.151.100.200")');
-    assert.deepEqual(await page.evaluate(REACHED), ['nginx-1']);
+    await reached('nginx-1');
     await page.waitForSelector('#timeline text:text("IP → nginx-1")');
     await assertNoOverlap(page, 'virtual-ip');
 
@@ -246,5 +232,28 @@ test(
     await assertNoViolations(page);
     await Promise.all([page.waitForResponse('**/order'), page.click('button:text("Inject")')]);
     assert.deepEqual(installation.done, ['shop kill redis-0']);
+  },
+);
+
+test(
+  'failed requests and a long message of the operator change neither the state, the events nor the layout',
+  OPTIONS,
+  async (context) => {
+    const installation = await openFakeInstallation('demo');
+    const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
+    context.after(async () => {
+      await page.close();
+      await installation.close();
+    });
+    await page.goto(installation.adminUrl);
+    await page.waitForSelector('#failed:text-is("500")');
+    assert.ok(((await page.textContent('#explanation-text')) ?? '').length > 2000);
+    assert.equal(await page.textContent('#level'), 'Healthy');
+    assert.equal(await page.locator('#log li:not([data-code=BLOCKED])').count(), 0);
+    const { height = 0 } = (await page.locator('#client-problem').boundingBox()) ?? {};
+    assert.ok(height > 0 && height < 30, `${height} px`);
+    const last = (await page.locator('#mysql-2').boundingBox()) ?? assert.fail();
+    assert.ok(last.y + last.height < 700, JSON.stringify(last));
+    assert.deepEqual(await overlapsOn(page), []);
   },
 );

@@ -1,48 +1,86 @@
 /**
  * The protocol between the dashboard's server and the browser. The browser renders a stream of
- * events (`DashboardEvent`) and sends commands (`Order`). The types are independent of the platform, so they
- * contain no PIDs or process ports.
+ * events (`DashboardEvent`) and sends commands (`Order`). Free text is optional everywhere, because a
+ * viewer without the key gets only the fields that `server/public.ts` lists.
  */
 
-/**
- * The state of a component. It is `starting` until it serves requests, `healing` until it has
- * caught up, `promoting` until it accepts writes, and `ending` during a graceful shutdown.
- */
-export type State =
-  | 'up'
-  | 'dead'
-  | 'frozen'
-  | 'cut'
-  | 'starting'
-  | 'healing'
-  | 'fenced'
-  | 'promoting'
-  | 'ending';
+/** How well something works, according to the status. */
+export type Level = 'healthy' | 'degraded' | 'critical' | 'unknown';
 
-/** A component: one process of the stack, such as mysql-0 or a web process. */
+/** A component: one process of the stack, with its row in the table of `holdfast status`. */
 export interface Part {
-  /** The process name, such as `mysql-0`. */
+  /** The name of its card, such as `mysql-0` or `web-1`. */
   readonly name: string;
-  readonly state: State;
-  /** `primary`, `replica` or `master`. Empty for components that have no roles. */
-  readonly role: string;
-  /** The replication lag. Null if it is unknown or the component is not a replica. */
-  readonly lagSeconds: number | null;
-  /** The number of transactions that the member lacks, or null if unknown. */
-  readonly missing: number | null;
-  /** The problem of a running member, if it has one. */
-  readonly alert?: 'writes blocked' | 'applier blocked' | 'errant' | 'still applying';
-  /** Why a running process cannot do its work. It follows the name, as in "web-0 cannot …". */
-  readonly problem?: string;
-  /** Set if the process has left service because of its problem. */
-  readonly isWithdrawn?: true;
-  /** The number of clients connected to an nginx. Null if unknown, and for other components. */
-  readonly clients: number | null;
+  /** Its name in the status, if that differs. */
+  readonly pod?: string;
+  /** The columns ROLE and STATE. */
+  readonly role: string | null;
+  readonly state: string;
+  readonly level: Level;
+  readonly lagSeconds?: number;
+  /** Why it cannot do its work. */
+  readonly problem?: string | undefined;
+  /** A fault that lasts until the component is recovered. The status shows only its effects. */
+  readonly fault?: 'frozen' | 'isolated' | undefined;
+  /** The number of clients connected to an nginx, if it is known. */
+  readonly clients?: number | undefined;
+}
+
+/** The first two lines of `holdfast status`, or the error with which it fails. */
+export interface Headline {
+  readonly level: Level | 'stopped';
+  readonly state: string;
+  readonly cluster?: string;
+  readonly since?: string | undefined;
+  readonly detail?: string;
+}
+
+/** A further line of `holdfast status`. Warnings and problems have a color. */
+export type Note = string | { readonly color: 'yellow' | 'red'; readonly text: string };
+
+/** A failover or switchover. */
+export interface Change {
+  readonly from: string | null;
+  readonly to: string;
+  readonly cause: string;
+  /** Such as `0.13 s`. */
+  readonly duration: string;
+  readonly sessions?: string;
+}
+
+/** What `holdfast status` shows. */
+export interface View {
+  readonly headline: Headline;
+  readonly notes?: readonly Note[];
+  readonly parts: readonly Part[];
+  readonly virtualIp?: VirtualIp;
+  readonly lastFailover?: Change | undefined;
+  /** Set if there are several shards. */
+  readonly shards?: readonly {
+    readonly level: Level;
+    readonly situation: string | null;
+    readonly primary: string | null;
+    readonly members: readonly { readonly name: string; readonly role: string }[];
+  }[];
+}
+
+/** An entry of `holdfast events`. */
+export interface LogEntry {
+  /** In ISO 8601 format. */
+  readonly at: string;
+  readonly shard?: number | undefined;
+  readonly process?: string;
+  readonly code?: string;
+  readonly text?: string;
+  readonly isWarning?: true | undefined;
+  /** How often the event has occurred, if more than once. */
+  readonly times?: number | undefined;
+  readonly change?: Change | undefined;
 }
 
 /** The virtual IP in front of nginx. Nodes are identified by component name, such as `nginx-0`. */
 export interface VirtualIp {
-  readonly address: string;
+  readonly address?: string;
   /** The nginx that holds the address, or null if none does. */
   readonly holder: string | null;
   readonly nodes: readonly {
@@ -70,17 +108,12 @@ export type GatewayCounts = Readonly<
 /** The MySQL endpoint for applications. */
 export interface GatewayView {
   /** HOST:PORT of the read-write endpoint. `readAddress` is the endpoint for replica reads. */
-  readonly address: string;
-  readonly readAddress: string;
-  /** The number of client connections of each responding process, by process name. */
-  readonly connections: Readonly<Record<string, number>>;
+  readonly address?: string;
+  readonly readAddress?: string;
+  /** The responding processes, with the number of their client connections. */
+  readonly processes: readonly { readonly name: string; readonly connections: number }[];
   /** The number of sessions and logins that are currently waiting for a member. */
   readonly waiting: number;
-  /**
-   * The number of sessions, on all shards, that flow control is delaying to limit replication lag.
-   * Undefined while flow control is inactive.
-   */
-  readonly throttled?: number;
   /** Totals over all gateway processes, including the counts read before a process restarted. */
   readonly counts: GatewayCounts;
 }
@@ -100,13 +133,14 @@ export const canBeCut = (name: string): boolean => /^(mysql|web|operator|clients
 /** Whether each shard has its own component of this name. All other components are shared. */
 export const isOfShard = (name: string): boolean => /^(mysql|operator|backup)/.test(name);
 
-/** The shard that an event or command refers to. Omitted for shard 0 and shared components. */
+/** The shard that an event or command refers to. Default: 0, which has the shared components. */
 interface OfShard {
   readonly shard?: number;
 }
 
-/** Steps of a failover, in their order. */
-export type Step = 'notice' | 'fence' | 'elect' | 'promote' | 'release';
+/** Whether a component takes part in the traffic. */
+export const isRunning = ({ state, fault, role }: Part): boolean =>
+  state === 'running' && fault === undefined && role !== 'unreachable';
 
 export type Load = 'off' | 'gentle' | 'heavy';
 
@@ -157,13 +191,6 @@ export interface Verdict {
   readonly longestPauseMs: number | null;
 }
 
-/** An entry of the event log. */
-export interface Said {
-  readonly sign: 'yes' | 'dead' | 'frozen' | 'cut' | 'promoting' | 'healing';
-  readonly text: string;
-  readonly more: string;
-}
-
 /**
  * What the dashboard of an installation may do. The server enforces it.
  * - `demo`: the test load starts with the first viewer, and faults are injected at once.
@@ -185,11 +212,15 @@ export interface Hello {
   readonly mode?: Mode;
   /** Whether this viewer has the key. The server sets it. */
   readonly hasKey?: boolean;
-  /** The faults that this platform supports. */
-  readonly faults: readonly Fault[];
+  /** Describes the drill or the simulation. */
+  readonly caption?: string;
+}
+
+/** The faults that a viewer can inject into a shard. */
+export interface Offer {
+  readonly faults?: readonly Fault[];
   /** Explains which faults are unavailable and why. Empty if all are available. */
-  readonly hint: string;
-  readonly log: readonly (Said & { readonly at: number })[];
+  readonly hint?: string;
 }
 
 /** An event: one line of the stream. `at` is its time in Unix ms, by the sender's clock. */
@@ -200,67 +231,27 @@ type Content =
   | Hello
   /** A heartbeat. It is sent at least once a second, so silence indicates a lost connection. */
   | { readonly kind: 'beat'; readonly at: number }
-  /** The number of shards. Not sent if there is only one. */
-  | { readonly kind: 'shards'; readonly at: number; readonly count: number }
-  /**
-   * The faults that can be injected into shard 1 or higher. The faults for shard 0 are listed in
-   * the `hello` event.
-   */
-  | ({ readonly kind: 'faults' } & Pick<Hello, 'at' | 'faults' | 'hint'>)
-  /** The components that changed since the last event. `gone` lists the removed ones. */
-  | {
-      readonly kind: 'parts';
-      readonly at: number;
-      readonly parts: readonly Part[];
-      readonly gone?: readonly string[];
-    }
-  | ({ readonly kind: 'operator'; readonly at: number; readonly reason: string } & OperatorSummary)
-  /**
-   * The latest restorable time (`until`), and when a full backup was last verified (`provenAt`).
-   */
-  | {
-      readonly kind: 'backup';
-      readonly at: number;
-      readonly until: number | null;
-      readonly provenAt: number | null;
-      readonly problem: string;
-    }
+  /** The whole status of a shard. It replaces the previous one. */
+  | ({ readonly kind: 'status'; readonly at: number; readonly view: View } & Offer)
+  /** The last events of all shards, oldest first. They replace the previous ones. */
+  | { readonly kind: 'log'; readonly at: number; readonly entries: readonly LogEntry[] }
+  /** The gateway's counters, or null if there is no gateway. */
+  | { readonly kind: 'gateway'; readonly at: number; readonly gateway: GatewayView | null }
+  /** A marker on the timeline, for a fault that a viewer has injected. */
   | { readonly kind: 'fault'; readonly at: number; readonly part: string; readonly fault: Fault }
-  /** A failover step and the members involved in it. */
-  | {
-      readonly kind: 'step';
-      readonly at: number;
-      readonly step: Step;
-      readonly members: readonly string[];
-      readonly text: string;
-    }
-  /**
-   * The state of the virtual IP, or null if it is disabled. After a `hello` event, the browser
-   * assumes null.
-   */
-  | { readonly kind: 'virtual-ip'; readonly at: number; readonly virtualIp: VirtualIp | null }
-  /**
-   * The state of the online migration, or null if there is none. After a `hello` event, the browser
-   * assumes null.
-   */
-  | { readonly kind: 'migration'; readonly at: number; readonly migration: Migration | null }
-  /**
-   * The state of the gateway, or null if the gateway is disabled. The browser assumes null from the
-   * start of an event stream (`hello`) until it gets this event. After a failover, `episode` counts
-   * the statements that waited and the session recoveries.
-   */
-  | {
-      readonly kind: 'gateway';
-      readonly at: number;
-      readonly gateway: GatewayView | null;
-      readonly episode?: GatewayCounts;
-    }
+  /** A marker on the timeline, for an action of a drill. */
+  | { readonly kind: 'said'; readonly at: number; readonly text: string }
   /** The selected test load. `refusal` is the reason if the server has turned the load off. */
   | { readonly kind: 'load'; readonly at: number; readonly load: Load; readonly refusal?: string }
   /** Consecutive traffic intervals, the first of which started at `at`. */
   | { readonly kind: 'traffic'; readonly at: number; readonly moments: readonly Moment[] }
-  | { readonly kind: 'verdict'; readonly at: number; readonly verdict: Verdict }
-  | ({ readonly kind: 'said'; readonly at: number } & Said);
+  /** The test clients' results. `problem` is their last violation, or else their last failure. */
+  | {
+      readonly kind: 'verdict';
+      readonly at: number;
+      readonly verdict: Verdict;
+      readonly problem?: string | undefined;
+    };
 
 /** The command to inject one fault. */
 export interface FaultOrder extends OfShard {
@@ -304,28 +295,3 @@ export interface Row {
   readonly cells: readonly (number | readonly string[])[];
   readonly isWarning: boolean;
 }
-
-/** The state of `holdfast migrate`, as display text. */
-export interface Migration {
-  readonly summary: string;
-  readonly problem?: string;
-  readonly isBroken?: boolean;
-}
-
-/** The fields of the operator's status that the browser uses. The server passes them through. */
-export interface OperatorSummary {
-  readonly epoch: number | null;
-  readonly primary: string | null;
-  /**
-   * The operator's estimate of how long a failover would take now. Drill recordings from holdfast
-   * 0.3.0 and earlier lack it.
-   */
-  readonly expectedFailoverSeconds?: number | null;
-}
-
-/** The summary while the operator does not respond. */
-export const UNKNOWN_OPERATOR: OperatorSummary = {
-  epoch: null,
-  primary: null,
-  expectedFailoverSeconds: null,
-};

@@ -3,24 +3,23 @@ import { test } from 'node:test';
 import type { DashboardEvent } from './protocol.ts';
 import { replayed } from './server/recording.ts';
 import { serveDashboard } from './server/server.ts';
+import { viewOf } from './server/view.ts';
 import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
-import { part } from './testing/part.ts';
+import { everythingFor } from './testing/canary.ts';
+import { MYSQL_ONLY, observed } from './testing/status.ts';
+import { Visitor } from './testing/visitor.ts';
 
 const OPTIONS = { timeout: 120_000, skip: findChromium() === undefined ? NO_BROWSER : false };
 
 const AT = Date.UTC(2026, 0, 1);
 
-/** A recording of a failover that takes 120 ms. */
+const SWAPPED = { rows: { 'mysql-0': { role: 'replica' }, 'mysql-1': { role: 'primary' } } };
+
 const RECORDING: readonly DashboardEvent[] = [
-  { kind: 'hello', at: AT, where: 'machine', faults: [], hint: 'A drill', log: [] },
-  {
-    kind: 'parts',
-    at: AT + 10,
-    parts: [part('mysql-0', 'primary'), part('mysql-1', 'replica'), part('mysql-2', 'replica')],
-  },
-  { kind: 'fault', at: AT + 4000, part: 'mysql-0', fault: 'kill' },
-  { kind: 'step', at: AT + 4020, step: 'notice', members: ['mysql-0'], text: '' },
-  { kind: 'step', at: AT + 4120, step: 'release', members: ['mysql-1'], text: '' },
+  { kind: 'hello', at: AT, where: 'machine', caption: 'A drill' },
+  { kind: 'status', at: AT + 10, view: viewOf(observed(MYSQL_ONLY, { reason: 'canary' })) },
+  { kind: 'said', at: AT + 2000, text: 'killed the canary' },
+  { kind: 'status', at: AT + 2120, view: viewOf(observed(MYSQL_ONLY, SWAPPED)) },
 ];
 
 test('replays a recorded drill without offering fault injection', OPTIONS, async (context) => {
@@ -32,8 +31,12 @@ test('replays a recorded drill without offering fault injection', OPTIONS, async
   });
   const page = await browser.newPage();
   await page.goto(link);
-  await page.waitForSelector('#headline:has-text("A drill")');
+  await page.waitForSelector('#caption:has-text("A drill")');
   assert.equal(await page.isVisible('.scenarios'), false);
-  await page.waitForSelector('#headline:has-text("mysql-1 took over after 120")');
-  assert.equal(await page.getAttribute('#mysql-1', 'data-role'), 'primary');
+  const stranger = await Visitor.at(new URL('/', link).href);
+  await page.waitForSelector('#timeline text:has-text("killed the canary")');
+  await page.waitForSelector('#mysql-1[data-role=primary]');
+  await stranger.heard('status', ({ at }) => at === AT + 2120, 30_000);
+  stranger.leave();
+  assert.doesNotMatch(await everythingFor(stranger), /canary/);
 });

@@ -8,9 +8,8 @@ import { temporaryDirectory } from '../harness/directory.ts';
 import { set, TestStack } from '../harness/testing/stack.ts';
 import { readSecrets } from '../platform/local/stack/data-directory.ts';
 import { pathsIn } from '../platform/local/stack/layout.ts';
-import type { Verdict } from './protocol.ts';
+import type { Verdict, View } from './protocol.ts';
 import { Visitor } from './testing/visitor.ts';
-import { World } from './world/world.ts';
 
 const OPTIONS = { timeout: 175_000 };
 const EVENT_TIMEOUT_MS = 60_000;
@@ -21,12 +20,6 @@ async function visit(context: TestContext, settings: string[]): Promise<[TestSta
   const visitor = await Visitor.at(stack.dashboardLink);
   context.after(() => visitor.leave());
   return [stack, visitor];
-}
-
-function worldOf({ news }: Visitor): World {
-  const world = new World();
-  for (const one of news) world.apply(one);
-  return world;
 }
 
 /** Waits until the checker has verified the rows again, and returns its result. */
@@ -54,27 +47,22 @@ test(
 
     await visitor.heard('verdict', ({ verdict }) => verdict.acknowledged > 0, EVENT_TIMEOUT_MS);
     await scale('edge=3', 'web=3', 'redis=4', 'sentinel=4');
-    await visitor.heard(
-      'beat',
-      () => added.every((name) => worldOf(visitor).is(name, 'up')),
+    const addedIn = ({ parts }: View) => parts.filter(({ name }) => added.includes(name));
+    await visitor.shows(
+      'the new processes',
+      (view) => addedIn(view).length === 4 && view.headline.level === 'healthy',
       EVENT_TIMEOUT_MS,
     );
     await scale('edge=2', 'web=2', 'redis=3', 'sentinel=3');
-    await visitor.heard(
-      'beat',
-      () => !added.some((name) => worldOf(visitor).parts.has(name)),
+    await visitor.shows(
+      'their removal',
+      (view) => addedIn(view).length === 0 && view.headline.level === 'healthy',
       EVENT_TIMEOUT_MS,
     );
 
     const { failed, endedWithEdge, lost, twice } = await verified(visitor);
-    const { fault, load, log } = worldOf(visitor);
-    const said = log.map(({ text }) => text).join('\n');
-    context.diagnostic(said);
-    assert.deepEqual(
-      [failed, endedWithEdge, lost, twice, fault, load],
-      [0, 0, 0, 0, null, 'gentle'],
-      said,
-    );
+    assert.deepEqual([failed, endedWithEdge, lost, twice], [0, 0, 0, 0]);
+    assert.ok(!visitor.news.some((one) => one.kind === 'load' && one.load !== 'gentle'));
     const token = builtInToken(readSecrets(pathsIn(stack.dataDir).secrets).cookie);
     assert.equal(JSON.stringify(visitor.news).includes(token), false);
   },

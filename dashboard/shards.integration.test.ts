@@ -35,10 +35,10 @@ after(async () => {
   assert.deepEqual(errors, []);
 });
 
-const logged = (text: string): Promise<unknown> =>
-  page.waitForSelector(`#log span:has-text("${text}")`);
+const logged = (code: string, text: string): Promise<unknown> =>
+  page.waitForSelector(`#log [data-code=${code}]:has-text("${text}")`);
 const healthy = (shard: number): Promise<unknown> =>
-  page.waitForSelector(`[data-shard="${shard}"][data-health=healthy]`);
+  page.waitForSelector(`[data-shard="${shard}"][data-level=healthy]`);
 
 const statusOf = (shard: number) => stack.shard(shard).status();
 const rowsOn = async (shard: number): Promise<number> =>
@@ -68,10 +68,10 @@ slowTest(
     await page.waitForSelector('.part[data-role=primary]');
     await visitor.heard('verdict', ({ verdict }) => verdict.acknowledged > 0, WAIT_MS);
     assert.equal(await page.isVisible('#shards'), false);
-    assert.doesNotMatch(JSON.stringify(visitor.news), /"shards?"/);
+    assert.doesNotMatch(JSON.stringify(visitor.news), /"shards"/);
 
     await stack.output('scale', 'shards=2');
-    await Promise.all([healthy(0), healthy(1), logged('Shard 1 was added')]);
+    await Promise.all([healthy(0), healthy(1)]);
     await load();
     const { lost, twice, wrongReads } = await finalVerdict();
     assert.deepEqual([lost, twice, wrongReads], [0, 0, 0]);
@@ -96,13 +96,11 @@ slowTest(
     await page.waitForSelector(`#actions-facts:has-text("pid ${pid},")`);
     await page.click('#actions [data-do=kill]');
 
-    await logged(`Shard 1: ${primary} was killed`);
-    await page.waitForSelector('#headline:has-text("took over after")');
+    await logged('FAILOVER', `Shard 1: Failover from ${primary}`);
     const successor = (await statusOf(1)).operator?.primary ?? '';
     assert.notEqual(successor, primary);
-    assert.match(await page.innerText('#headline'), new RegExp(`^Shard 1: ${successor} took over`));
-    assert.equal(await page.locator('#steps .done').count(), 5);
-    await Promise.all([logged(`Shard 1: ${primary} is back as a replica`), healthy(1)]);
+    await page.waitForSelector(`#headline:has-text("Shard 1"):has-text("primary ${successor}")`);
+    await Promise.all([page.waitForSelector(`#${primary}[data-role=replica]`), healthy(1)]);
     assert.equal(await page.textContent('[data-shard="1"] .leader'), `primary ${successor}`);
     assert.equal((await statusOf(0)).operator?.epoch, first.operator?.epoch);
 
@@ -124,8 +122,8 @@ slowTest(
     const first = await statusOf(0);
     const second = await statusOf(1);
     await page.click('[data-scenario=one-of-everything]');
-    await logged(`Shard 1: ${second.operator?.primary} was killed`);
-    await page.waitForSelector('#log span:text-is("web-1 was killed")');
+    await logged('FAILOVER', `Shard 1: Failover from ${second.operator?.primary}`);
+    await logged('PROCESS_EXITED', 'web-1');
     const { lost, twice } = await finalVerdict();
     await healthy(1);
     assert.deepEqual(

@@ -34,13 +34,13 @@ test(
 
     await page.click('#edge-pause');
     await holds('nginx-1');
-    await page.waitForSelector('#log span:text("The virtual IP moved to nginx-1")');
+    await page.waitForSelector('#facts li:has-text("held by nginx-1")');
     assert.deepEqual(await states(), ['stopped', 'stopped']);
     if (SHOTS !== undefined)
       await page.screenshot({ path: join(SHOTS, 'paused.png'), fullPage: true });
 
     await page.click('#edge-resume');
-    await page.waitForSelector('#nginx-0[data-state=up]');
+    await page.waitForSelector('#nginx-0[data-level=healthy][data-fault=""]');
     await holds('nginx-0');
     assert.deepEqual(await states(), ['runs', 'runs']);
     const figures = await page.locator('#failed, #lost, #twice').allTextContents();

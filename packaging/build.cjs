@@ -18,7 +18,7 @@ const ASSET = /\.(sh|sql|lua|c|cjs|go|java|py|html|css|svg|tpl)$/;
 /**
  * Shipped as TypeScript, because the dashboard server strips the types when it serves these files.
  */
-const BROWSER_CODE = /^dashboard\/(browser\/.*|world\/.*|protocol)\.ts$/;
+const BROWSER_CODE = /^dashboard\/(browser\/.*|protocol|words)\.ts$/;
 
 function assetsIn(directory) {
   return readdirSync(path.join(ROOT, directory), { recursive: true, encoding: 'utf8' })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { World } from '../dashboard/world/world.ts';
+import { Received } from '../dashboard/browser/received.ts';
 import { CALM, linkOf, startOf, type Start } from '../proof/simulation/start.ts';
 import { Live } from './live.ts';
 import { NARRATED_SCENARIOS } from './scenarios.ts';
@@ -15,8 +15,8 @@ async function liveAt(start: Start, at: number): Promise<Live> {
   return live;
 }
 
-/** Applies the simulation's new events to a dashboard view model. */
-function worldOf(live: Live, world = new World()): World {
+/** Applies the simulation's new events as the page does. */
+function worldOf(live: Live, world = new Received()): Received {
   for (const news of live.news()) world.apply(news);
   return world;
 }
@@ -29,12 +29,13 @@ test('a member that the user kills stays down until the user restarts it', async
   await live.obey({ do: 'kill', part: 'mysql-0' });
   await live.go(15_000);
   const world = worldOf(live);
-  assert.equal(world.parts.get('mysql-0')?.state, 'dead');
-  assert.deepEqual([world.failover?.from, world.failover?.to], ['mysql-0', world.primary]);
+  assert.equal(world.part('mysql-0')?.state, 'stopped');
+  const { from, to = '' } = world.whole?.lastFailover ?? {};
+  assert.deepEqual([from, world.part(to)?.role], ['mysql-0', 'primary']);
   await live.obey({ do: 'back', part: 'mysql-0' });
   await live.go(20_000);
-  const { state, role } = worldOf(live, world).parts.get('mysql-0') ?? {};
-  assert.deepEqual([state, role], ['up', 'replica']);
+  const { state, role } = worldOf(live, world).part('mysql-0') ?? {};
+  assert.deepEqual([state, role], ['running', 'replica']);
   const { verdict } = world;
   assert.deepEqual([verdict?.failed, verdict?.lost, verdict?.twice], [0, 0, 0]);
   assert.ok((verdict?.acknowledged ?? 0) > 500);
@@ -46,14 +47,14 @@ for (const fault of ['freeze', 'cut'] as const) {
       const live = await liveAt(CALM, 5000);
       await live.obey({ do: fault, part });
       await live.go(12_000);
-      const state = { freeze: 'frozen', cut: 'cut' }[fault];
-      assert.equal(worldOf(live).parts.get(part)?.state, state);
+      const state = { freeze: 'frozen', cut: 'isolated' }[fault];
+      assert.equal(worldOf(live).part(part)?.fault, state);
       await live.obey({ do: 'back', part });
       // Allow plenty of time: recovery by CLONE restarts mysqld twice, and each simulated shutdown
       // may take seconds.
       await live.go(35_000);
       const world = worldOf(live);
-      assert.equal(world.parts.get(part)?.state, 'up');
+      assert.equal(world.part(part)?.level, 'healthy');
       assert.equal(world.verdict?.lost, 0);
     });
   }
@@ -107,7 +108,7 @@ test('injecting a fault after seeking back in time discards the faults that the 
   await live.obey({ do: 'kill', part: 'mysql-1' });
   await live.go(10_000);
   assert.deepEqual(live.start.actions, [{ at: 7000, do: 'kill', part: 'mysql-1' }]);
-  assert.equal(worldOf(live).parts.get('mysql-0')?.role, 'primary');
+  assert.equal(worldOf(live).part('mysql-0')?.role, 'primary');
 });
 
 test('stepping forward or back moves the demo simulation to its next or previous event', async () => {
@@ -132,7 +133,7 @@ test('stepping forward or back moves the demo simulation to its next or previous
 for (const { name, schedule, sentences, isUnfenced } of NARRATED_SCENARIOS) {
   test(`the narration of scenario ${name} appears in order and matches the simulation`, async () => {
     const live = new Live({ schedule, actions: [], at: 0, story: name }, turn);
-    const world = new World();
+    const world = new Received();
     // Skip the last sentence of narration in the no-fencing scenario, because only the browser
     // build can disable fencing. site.integration.test.ts covers that sentence.
     const count = isUnfenced === true ? sentences.length - 1 : sentences.length;
@@ -143,7 +144,10 @@ for (const { name, schedule, sentences, isUnfenced } of NARRATED_SCENARIOS) {
       assert.ok(title.length <= 52 && text.length <= 78, `“${title}” and its text have room`);
       worldOf(live, world);
       if (/accepts writes|takes over/.test(title)) {
-        assert.match(world.whoIs('primary') ?? '', /^mysql-[12]$/);
+        assert.match(
+          world.parts.find(({ role }) => role === 'primary')?.name ?? '',
+          /^mysql-[12]$/,
+        );
       }
       assert.equal(world.verdict?.lost, 0);
     }

@@ -1,14 +1,11 @@
-import type { Details, Fault, DashboardEvent, Order, Part } from '../dashboard/protocol.ts';
+import type { Details, DashboardEvent, Order, Part } from '../dashboard/protocol.ts';
 import { actionsOf } from '../dashboard/server/scenarios.ts';
 import { Simulation } from '../proof/simulation/run.ts';
 import type { Action, Start } from '../proof/simulation/start.ts';
 import { carryOut } from './actions.ts';
 import { partsOf } from './parts.ts';
-import { isWrite, Reporter, type Line } from './reporter.ts';
+import { FAULTS, isWrite, Reporter, type Line } from './reporter.ts';
 import { NARRATED_SCENARIOS, type Sentence } from './scenarios.ts';
-
-/** The faults that the user can inject into simulated components. */
-const FAULTS: readonly Fault[] = ['kill', 'freeze', 'cut'];
 
 /** The maximum simulated time that one step covers if no event occurs. */
 const STEP_MS = 1000;
@@ -21,7 +18,7 @@ function whyNot({ do: what, part }: Action, parts: readonly Part[]): string | un
   const state = parts.find(({ name }) => name === part)?.state;
   if (state === undefined) return `Unknown component ${part}.`;
   if (what === 'kill' && !canBeKilled({ name: part })) return `The ${part} cannot be killed here.`;
-  const isDown = state === 'dead' || state === 'starting';
+  const isDown = state !== 'running';
   return isDown && what !== 'back' && what !== 'cut' ? `${part} is not running.` : undefined;
 }
 
@@ -56,6 +53,11 @@ export class Live {
   /** Simulated time, ms. */
   get now(): number {
     return this.#simulation.world.timeline.now;
+  }
+
+  /** The simulated time until which a failover plays in slow motion. */
+  get slowUntil(): number {
+    return this.#reporter.slowUntil;
   }
 
   /** The inputs that reproduce the current state. */
@@ -105,7 +107,7 @@ export class Live {
    * @returns the error message, or undefined on success
    */
   async obey(order: Exclude<Order, { do: 'load' }>): Promise<string | undefined> {
-    const parts = partsOf(this.#simulation, { elected: '', view: undefined });
+    const parts = partsOf(this.#simulation);
     const chosen =
       order.do !== 'story'
         ? [{ part: order.part, fault: order.do }]
@@ -142,8 +144,10 @@ export class Live {
   #begin(): [Simulation, Reporter] {
     const { schedule } = this.#start;
     const simulation: Simulation = new Simulation(schedule, (at, who, what, about) => {
-      const step = this.#reporter.hear({ at, who, what }, about)?.step;
-      this.#hear((when) => (when instanceof RegExp ? when.test(`${who}: ${what}`) : when === step));
+      this.#reporter.hear({ at, who, what }, about);
+      this.#hear((when) =>
+        when instanceof RegExp ? when.test(`${who}: ${what}`) : when === about?.code,
+      );
     });
     const { timeline } = simulation.world;
     timeline.settle = () => {

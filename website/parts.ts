@@ -1,5 +1,5 @@
 import { FENCED_HOST } from '../common/names.ts';
-import type { Part, State } from '../dashboard/protocol.ts';
+import type { Part } from '../dashboard/protocol.ts';
 import type { Context } from '../operator/act/context.ts';
 import type { MemberObservation } from '../operator/decide/observation.ts';
 import { servingPrimary } from '../operator/decide/roles.ts';
@@ -13,60 +13,50 @@ import type { ModelMember } from '../proof/simulation/model.ts';
 import type { Simulation } from '../proof/simulation/run.ts';
 import { OPERATORS } from './actions.ts';
 
-const UNKNOWN = { role: '', lagSeconds: null, missing: null, clients: null } as const;
-
 /**
  * Returns each component's true state in the model, which can differ from the operator's view.
- * @param elected the member that is being promoted, or '' if none is
  * @param view the operator's status, which provides the replication lag
  */
 export function partsOf(
-  { world: { members, network }, operators, clients }: Simulation,
-  { elected, view }: { readonly elected: string; readonly view: OperatorView | undefined },
+  { world: { members, network, timeline }, operators, clients }: Simulation,
+  view?: OperatorView,
 ): readonly Part[] {
-  const isAlone = (host: number): boolean =>
-    members.every(({ index }) => index === host || network.isCut(host, index));
+  const partOf = (name: string, host: number, process: Process | undefined): Part => {
+    if (process === undefined) return { name, role: null, state: 'stopped', level: 'critical' };
+    const isAlone = members.every(({ index }) => index === host || network.isCut(host, index));
+    const fault = isAlone ? 'isolated' : process.pausedAt === undefined ? undefined : 'frozen';
+    return { name, role: null, state: 'running', level: fault ? 'critical' : 'healthy', fault };
+  };
   const [primary] = members
     .filter(({ mysqld }) => mysqld?.isOpen === true)
     .toSorted((a, b) => (b.disk.row?.epoch ?? 0) - (a.disk.row?.epoch ?? 0));
   const ofMember = (member: ModelMember): Part => {
-    const { name, mysqld, index } = member;
-    const seen = view?.members.find((one) => one.name === name);
+    const { name, mysqld, index, downUntil } = member;
+    const part = partOf(name, index, mysqld?.process);
+    if (mysqld === undefined)
+      return downUntil > timeline.now ? part : { ...part, state: 'starting', level: 'degraded' };
+    const role = member === primary ? 'primary' : roleOf(member);
+    const lagSeconds = view?.members.find((one) => one.name === name)?.lagSeconds ?? 0;
+    const isInPlace = part.fault !== undefined || role === 'primary' || role === 'replica';
     return {
-      ...UNKNOWN,
-      name,
-      state: mysqld !== undefined && isAlone(index) ? 'cut' : stateOf(member, elected),
-      role: member === primary ? 'primary' : mysqld?.isOpen === true ? 'second primary' : 'replica',
-      lagSeconds: seen?.lagSeconds ?? null,
-      missing: seen?.missingCount ?? null,
+      ...part,
+      role,
+      ...(role === 'replica' && { lagSeconds }),
+      ...(!isInPlace && { level: 'degraded' }),
     };
   };
-  const ofProcess = (name: string, host: number, process: Process | undefined): Part => ({
-    ...UNKNOWN,
-    name,
-    state:
-      process === undefined
-        ? 'dead'
-        : process.pausedAt !== undefined
-          ? 'frozen'
-          : isAlone(host)
-            ? 'cut'
-            : 'up',
-  });
   return [
     ...members.map(ofMember),
-    ...operators.map((one, index) => ofProcess(OPERATORS[index] ?? '', one.host, one.process)),
-    ofProcess('clients', HOST.clients, clients.process),
+    ...operators.map((one, index) => partOf(OPERATORS[index] ?? '', one.host, one.process)),
+    partOf('clients', HOST.clients, clients.process),
   ];
 }
 
-function stateOf({ name, mysqld, disk, downUntil, world }: ModelMember, elected: string): State {
-  if (mysqld === undefined) return downUntil > world.timeline.now ? 'dead' : 'starting';
-  if (mysqld.process.pausedAt !== undefined) return 'frozen';
-  if (mysqld.isOpen) return 'up';
-  if (name === elected) return 'promoting';
+/** The role of a running member that is not the latest primary. */
+function roleOf({ mysqld, disk }: ModelMember): string {
+  if (mysqld?.isOpen === true) return 'second primary';
   if (disk.source?.host === FENCED_HOST) return 'fenced';
-  return !mysqld.offline && mysqld.replication.receiver !== 'off' ? 'up' : 'healing';
+  return mysqld?.offline === false && mysqld.replication.receiver !== 'off' ? 'replica' : 'closed';
 }
 
 /** Returns the active operator's status, or undefined while no operator responds. */

@@ -1,7 +1,10 @@
+import { entryOf } from '../common/history/classify.ts';
+import type { HistoryEntry } from '../common/history/entry.ts';
 import type { Details, Fault, DashboardEvent } from '../dashboard/protocol.ts';
-import { EventLog } from '../dashboard/server/event-log.ts';
-import { factsOfMember, factsOfOperator } from '../dashboard/server/facts.ts';
-import { stepOf, type FailoverStep } from '../dashboard/server/steps.ts';
+import { factsOf } from '../dashboard/server/facts.ts';
+import { changeOf, logOf } from '../dashboard/server/log.ts';
+import { headlineOf } from '../platform/status/headline.ts';
+import { lastFailoverIn } from '../platform/status/history.ts';
 import type { About } from '../proof/simulation/model.ts';
 import type { Simulation } from '../proof/simulation/run.ts';
 import { describeFault, type FaultKind, type Schedule } from '../proof/simulation/schedule.ts';
@@ -27,6 +30,15 @@ export const isWrite = ({ what }: Line): boolean => /^writes \d/.test(what);
 /** The number of history lines shown in a component's details. */
 const SHOWN = 12;
 
+/** The faults that the user can inject into simulated components. */
+export const FAULTS: readonly Fault[] = ['kill', 'freeze', 'cut'];
+
+/** The longest slow motion, and how long it continues after a failover, in simulated time. */
+const SLOW_MS = 400;
+const AFTERMATH_MS = 40;
+
+const timeOf = (at: number): string => new Date(MIDNIGHT + at).toISOString();
+
 /** Maps scheduled fault kinds to the equivalent faults that a user can inject. */
 const MANUAL_FAULTS: Partial<Readonly<Record<FaultKind, Fault>>> = {
   kill: 'kill',
@@ -44,12 +56,10 @@ export class Reporter {
   readonly #schedule: Schedule;
   readonly #traffic: Traffic;
   readonly #news: DashboardEvent[] = [];
-  readonly #eventLog = new EventLog((said) => this.#news.push({ kind: 'said', ...said }));
-  /** The last published state of each subject as JSON, for detecting changes. */
-  readonly #last = new Map<string, string>();
-  #elected = '';
-  /** True until the first fault, so that the cluster's bootstrap is not shown as a failover. */
-  #isQuiet = true;
+  /** What `holdfast events` would show. */
+  readonly #events: HistoryEntry[] = [];
+  /** The simulated time until which a failover plays in slow motion. */
+  slowUntil = 0;
 
   constructor(simulation: Simulation, schedule: Schedule) {
     this.#simulation = simulation;
@@ -60,27 +70,22 @@ export class Reporter {
   /**
    * Records a simulation event.
    * @param about the event's member, and its code if it is an operator event
-   * @returns the failover step that the event represents, if any
    */
-  hear(line: Line, about: About = {}): FailoverStep | undefined {
+  hear(line: Line, { member, code }: About = {}): void {
     const { at, who, what } = line;
-    const { member } = about;
     this.lines.push(line);
     if (who === 'fault') this.#scheduled(line, member ?? '');
-    if (!who.startsWith('operator')) return undefined;
-    const step = stepOf({ ...about, at: new Date(MIDNIGHT + at).toISOString(), text: what });
-    if (step?.step === 'notice') this.#isQuiet = false;
-    if (step === undefined || this.#isQuiet) return undefined;
-    const timedStep = { ...step, at: MIDNIGHT + at };
-    if (step.step === 'elect') this.#elected = member ?? '';
-    if (step.step === 'release') this.#elected = '';
-    this.#news.push({ kind: 'step', ...timedStep });
-    this.#eventLog.step(timedStep);
-    // On each failover step, the browser updates the displayed member states by itself, so they may
-    // differ from the simulation's. Forget which states were last sent, so that the next update
-    // sends all of them again.
-    this.#last.clear();
-    return step;
+    if (code === undefined) return;
+    this.#events.push(entryOf(member ?? 'operator', { at: timeOf(at), code, text: what }));
+    if (code === 'PRIMARY_WRITABLE') this.slowUntil = Math.min(this.slowUntil, at + AFTERMATH_MS);
+    if (code !== 'PRIMARY_CHANGE_STARTED') return;
+    this.slowUntil = at + SLOW_MS;
+    const { operators, world } = this.#simulation;
+    for (const { loop } of operators) {
+      if (loop === undefined) continue;
+      loop.outage.onEnd = (entry) =>
+        void this.#events.push({ ...entry, at: timeOf(world.timeline.now) });
+    }
   }
 
   /** Records a user's action. */
@@ -93,15 +98,17 @@ export class Reporter {
   /** Returns the events since the last call, followed by updates to the current state. */
   take(broken: Error | undefined): readonly DashboardEvent[] {
     const at = MIDNIGHT + this.#simulation.world.timeline.now;
-    const view = viewOf(this.#simulation);
-    const parts = partsOf(this.#simulation, { elected: this.#elected, view }).filter((part) =>
-      this.#isNew(part.name, part),
-    );
-    if (!this.#isQuiet) for (const part of parts) this.#eventLog.part(part, at);
-    if (parts.length > 0) this.#news.push({ kind: 'parts', at, parts });
-    const { epoch = null, primary = null, decision } = view ?? {};
-    const thinks = { epoch, primary, reason: decision?.reason ?? '' };
-    if (this.#isNew('thinks', thinks)) this.#news.push({ kind: 'operator', at, ...thinks });
+    const operator = viewOf(this.#simulation);
+    const status = { startedAt: timeOf(0), operator: operator ?? null, processes: [], events: [] };
+    const { lastFailover } = lastFailoverIn(this.#events);
+    const view = {
+      // The operator takes that time from the real clock.
+      headline: { ...headlineOf(status), since: undefined },
+      parts: partsOf(this.#simulation, operator),
+      lastFailover: lastFailover && changeOf(lastFailover),
+    };
+    this.#news.push({ kind: 'status', at, view, faults: FAULTS });
+    this.#news.push({ kind: 'log', at, entries: logOf(this.#events) });
     const { from, moments } = this.#traffic.take();
     if (moments.length > 0) this.#news.push({ kind: 'traffic', at: MIDNIGHT + from, moments });
     this.#news.push({ kind: 'verdict', at, verdict: this.#traffic.verdict(broken) });
@@ -115,15 +122,12 @@ export class Reporter {
   forget(): void {
     this.#traffic.take();
     this.#news.length = 0;
-    this.#last.clear();
   }
 
   /** Returns a component's status and its most recent history lines. */
   details(part: string): Details {
-    const view = viewOf(this.#simulation);
     const operator = OPERATORS.findIndex((name) => name === part);
-    const facts =
-      view === undefined ? [] : operator < 0 ? factsOfMember(view, part) : factsOfOperator(view);
+    const facts = factsOf(part, viewOf(this.#simulation) ?? null);
     const who = operator < 0 ? part : `operator-${operator}`;
     const log = this.lines
       .filter((line) => line.who === who && !isWrite(line))
@@ -132,15 +136,8 @@ export class Reporter {
     return { facts, log };
   }
 
-  #isNew(subject: string, value: object): boolean {
-    const text = JSON.stringify(value);
-    const isNew = this.#last.get(subject) !== text;
-    this.#last.set(subject, text);
-    return isNew;
-  }
-
   /**
-   * Reports a scheduled fault as the equivalent user-injected fault, or otherwise as a log entry.
+   * Reports a scheduled fault as the equivalent user-injected fault, or otherwise by its name.
    */
   #scheduled({ at, what }: Line, part: string): void {
     const fault = this.#schedule.faults.find((one) => describeFault(one) === what);
@@ -149,18 +146,12 @@ export class Reporter {
     if (manualFault !== undefined) return this.#fault(part, manualFault, at);
     const whom = fault.kind.startsWith('operator') ? '' : `${part}: `;
     const text = `${whom}${fault.kind.replaceAll('-', ' ')}`;
-    const more = `For ${(fault.forMs / 1000).toFixed(1)} s.`;
-    this.#eventLog.say({ at: MIDNIGHT + at, sign: 'cut', text, more });
+    this.#news.push({ kind: 'said', at: MIDNIGHT + at, text });
   }
 
-  #fault(name: string, fault: Fault, at: number): void {
-    this.#isQuiet = false;
-    const part = partsOf(this.#simulation, { elected: this.#elected, view: undefined }).find(
-      (one) => one.name === name,
-    );
-    if (part === undefined) return;
-    this.#news.push({ kind: 'fault', at: MIDNIGHT + at, part: name, fault });
-    this.#eventLog.fault(part, fault, MIDNIGHT + at);
-    this.#last.clear();
+  #fault(part: string, fault: Fault, at: number): void {
+    this.#news.push({ kind: 'fault', at: MIDNIGHT + at, part, fault });
+    const isPrimary = viewOf(this.#simulation)?.primary === part;
+    if (isPrimary && fault === 'kill') this.slowUntil = at + SLOW_MS;
   }
 }

@@ -1,4 +1,4 @@
-import type { Step } from '../dashboard/protocol.ts';
+import type { EventCode } from '../operator/event-codes.ts';
 import {
   BORN_AGAIN_EMPTY,
   LATE_APPLIERS,
@@ -8,10 +8,10 @@ import type { Schedule } from '../proof/simulation/schedule.ts';
 import { CALM } from '../proof/simulation/start.ts';
 
 /**
- * When to show a sentence of the narration: at a simulated time in ms, at a failover step, when a
+ * When to show a sentence of the narration: at a simulated time in ms, at an operator event, when a
  * line of the simulation's log matches a pattern, or when an invariant is violated.
  */
-type When = number | Step | RegExp | 'broken';
+type When = number | EventCode | RegExp | 'broken';
 
 /** One step of a scenario's narration: a headline and its explanation. */
 export interface Sentence {
@@ -47,17 +47,17 @@ const FENCED: NarratedScenario = {
   sentences: [
     CUT_OFF,
     {
-      when: 'notice',
+      when: 'PRIMARY_CHANGE_STARTED',
       title: 'After a one-second timeout, a failover starts.',
       text: 'mysql-0 may still be running, so every step must be safe in that case too.',
     },
     {
-      when: 'fence',
+      when: 'MEMBERS_FENCED',
       title: 'Fencing: the replicas stop replicating from mysql-0.',
       text: 'A commit needs a replica to acknowledge it, and mysql-0 has none left.',
     },
     {
-      when: 'release',
+      when: 'PRIMARY_WRITABLE',
       title: 'Only now does another member accept writes.',
       text: 'Two members act as primary, but only one can get its commits acknowledged.',
     },
@@ -81,12 +81,12 @@ const UNFENCED: NarratedScenario = {
   sentences: [
     CUT_OFF,
     {
-      when: 'notice',
+      when: 'PRIMARY_CHANGE_STARTED',
       title: 'After a one-second timeout, a failover starts.',
       text: 'Fencing is disabled in this copy of the operator. Nothing else differs.',
     },
     {
-      when: 'release',
+      when: 'PRIMARY_WRITABLE',
       title: 'Another member accepts writes. So could mysql-0.',
       text: 'The old primary is harmless while it is isolated. Then the partition heals.',
     },
@@ -113,12 +113,12 @@ const SLEEPER: NarratedScenario = {
       text: 'It has just told a replica to become the primary. The outcome is unknown.',
     },
     {
-      when: 'notice',
+      when: 'PRIMARY_CHANGE_STARTED',
       title: 'The other operator finds an unfinished failover.',
       text: 'It takes the locks, and repeats every step with a higher epoch.',
     },
     {
-      when: 'release',
+      when: 'PRIMARY_WRITABLE',
       title: 'A new primary accepts writes, in epoch 3.',
       text: 'The stalled operator still believes that it is in the middle of epoch 2.',
     },
@@ -145,12 +145,12 @@ const LATE: NarratedScenario = {
       text: 'No replica has applied the last writes yet. Promoting one now would lose them.',
     },
     {
-      when: 'fence',
+      when: 'MEMBERS_FENCED',
       title: 'The operator waits for their relay logs.',
       text: 'Writes wait for seconds. They are delayed, but none is lost.',
     },
     {
-      when: 'release',
+      when: 'PRIMARY_WRITABLE',
       title: 'A replica has caught up, and is promoted.',
       text: 'Nothing was lost.',
     },

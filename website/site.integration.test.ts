@@ -75,18 +75,14 @@ const verdict = async (): Promise<readonly string[]> => [
 test('another member takes over when the user kills the primary', OPTIONS, async () => {
   // This test loads the site from file://. The others load it over HTTP.
   await page.goto(pathToFileURL(join(directory, 'index.html')).href);
-  await titled('Go on, break it');
+  await titled('healthy');
   await page.click('#mysql-0');
   await page.click('#actions [data-do=kill]');
-  await page.waitForSelector('#mysql-0[data-state=dead]');
-  // Ignore a failed click: the button disappears when the failover's slow-motion playback ends.
-  await page
-    .click('#explanation button:has-text("Back to live")', { timeout: 5000 })
-    .catch(() => undefined);
-  await titled('took over after');
+  await page.waitForSelector('#mysql-0[data-state=stopped]');
+  await page.waitForSelector('#failover-of:has-text("mysql-0 →")');
   assert.deepEqual(await verdict(), ['0', '0', '0']);
-  await page.click('#explanation button:has-text("Recover it")');
-  await page.waitForSelector('#mysql-0[data-state=up][data-role=replica]');
+  await page.click('#help button:has-text("Recover mysql-0")');
+  await page.waitForSelector('#mysql-0[data-level=healthy][data-role=replica]');
 });
 
 test(
@@ -94,7 +90,7 @@ test(
   OPTIONS,
   async () => {
     await page.goto(url);
-    await titled('Go on, break it');
+    await titled('healthy');
     await page.click('[data-time=pause]');
     await page.waitForSelector('#pause-button:has-text("Continue")');
     const moments: string[] = [];
@@ -124,12 +120,12 @@ test('the site reports a lost acknowledged write when fencing is disabled', OPTI
   for (const sentence of [1, 2, 3]) {
     await page.waitForSelector(`#explanation-text:has-text("${sentence} of 4")`);
     assert.equal(await textOf('lost'), '0');
-    await page.click('#explanation [data-do=on]');
+    await page.click('#help [data-do=on]');
   }
   await titled('acknowledged write is lost');
   assert.equal(await textOf('lost'), '1');
-  await page.click('#explanation [data-do=leave]');
-  await titled('Go on, break it');
+  await page.click('#help [data-do=leave]');
+  await titled('healthy');
   assert.equal(await textOf('lost'), '0');
 });
 
@@ -151,7 +147,7 @@ test('the site is usable by keyboard, on a phone and in dark mode', OPTIONS, asy
   for (const screen of SCREENS) {
     const one = await newPage(screen);
     await one.goto(url);
-    await titled('Go on, break it', one);
+    await titled('healthy', one);
     await assertAccessible(one, 'mysql-1');
     assert.equal(await one.evaluate('document.documentElement.scrollWidth'), screen.viewport.width);
     await one.close();

@@ -59,13 +59,14 @@ export async function openOnKubernetes(
     platformFor: (edgeBroken) =>
       (platform = new OnKubernetes({
         stack,
+        probes: shards.probes,
         cuts,
         edgeBroken,
         virtualUrl,
         ...permissions,
         addressOf: (part, pod) => edges.get(pod.spec.nodeName ?? '') ?? edges.get(part) ?? '',
       })),
-    source: shards,
+    openShard: shards.open,
     records: kubernetesStack(stack.kube.namespace),
   });
   const close = async (signal: AbortSignal): Promise<void> => {

@@ -5,7 +5,7 @@ import { openDashboard, type OpenDashboard } from '../../dashboard/server/open.t
 import type { LoadData, ShardAccess } from '../../dashboard/server/proof.ts';
 import { ThisMachine } from '../../dashboard/server/this-machine.ts';
 import { localStack } from '../../platform/local/running-stack.ts';
-import { shardDirectory, storedShards } from '../../platform/local/shards/paths.ts';
+import { shardDirectory } from '../../platform/local/shards/paths.ts';
 import type { DashboardData, DashboardRequest } from '../../platform/local/stack/dashboard.ts';
 import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { baseOf, numbered, pathsIn, portsFrom } from '../../platform/local/stack/layout.ts';
@@ -25,11 +25,6 @@ export function openLocal(
 ): Promise<OpenDashboard> {
   const pathsOf = (shard: number) => pathsIn(shardDirectory(dataDir, shard));
   const portsOf = (shard: number) => portsFrom(shardBasePort(baseOf(statusPort), shard));
-  const placeOf = (shard: number) => ({
-    statusPort: portsOf(shard).supervisor,
-    operatorPort: portsOf(shard).operator,
-    logOf: pathsOf(shard).log,
-  });
   const accessTo = (shard: number): ShardAccess => {
     const { operator, mysqlAdmin } = portsOf(shard);
     const members = numbered('mysql').map(({ name, index }) => [name, mysqlAdmin(index)]);
@@ -51,18 +46,6 @@ export function openLocal(
       patience: 1,
       directory: join(pathsOf(0).logs, 'page'),
     });
-  // Shards 1 and above run no nginx and cannot simulate network partitions, so the callbacks for
-  // both do nothing.
-  const openShard = (shard: number) => ({
-    platform: new ThisMachine({
-      ...placeOf(shard),
-      shard,
-      canCut: false,
-      cut: () => undefined,
-      edgeBroken: () => undefined,
-    }),
-    access: accessTo(shard),
-  });
   return openDashboard({
     ...(mode === 'read-only' ? { mode } : { mode, load: load() }),
     port: dashboardPort,
@@ -70,14 +53,14 @@ export function openLocal(
     records: localStack(dataDir),
     platformFor: (edgeBroken) =>
       new ThisMachine({
-        ...placeOf(0),
-        canCut,
+        dataDir,
         edgeBroken,
-        cut: (part, isCut) => cut({ part, isCut }),
+        cut: canCut ? (part, isCut) => cut({ part, isCut }) : undefined,
       }),
-    source: {
-      count: () => Promise.resolve(storedShards(dataDir)),
-      open: (shard) => Promise.resolve(openShard(shard)),
-    },
+    openShard: (shard) =>
+      Promise.resolve({
+        platform: new ThisMachine({ dataDir: shardDirectory(dataDir, shard) }),
+        access: accessTo(shard),
+      }),
   });
 }

@@ -1,25 +1,25 @@
 import { podNames, PORTS } from '../../common/deployment/kubernetes.ts';
 import { shardNamespace } from '../../common/deployment/shards.ts';
 import { USERS } from '../../common/names.ts';
-import type { Fault, Hello } from '../../dashboard/protocol.ts';
+import type { Fault, Offer } from '../../dashboard/protocol.ts';
 import { OnKubernetes } from '../../dashboard/server/on-kubernetes.ts';
 import type { ShardAccess } from '../../dashboard/server/proof.ts';
-import type { ShardSource } from '../../dashboard/server/shards.ts';
+import type { OpenShard } from '../../dashboard/server/shards.ts';
 import type { Cuts } from '../../platform/kubernetes/cuts.ts';
 import { findStack, InstalledStack } from '../../platform/kubernetes/installed-stack.ts';
 import { memberTls } from '../../platform/kubernetes/member-tls.ts';
-import { shardsIn } from '../../platform/kubernetes/shards.ts';
-
-const TIMEOUT_MS = 3000;
+import { PolledProbes } from '../../platform/kubernetes/polled-probes.ts';
 
 /** Replaces {@link permissionsOf} in a read-only dashboard, which must not even dry-run a pod. */
-export const NO_FAULTS: Pick<Hello, 'faults' | 'hint'> = { faults: [], hint: '' };
+export const NO_FAULTS: Required<Offer> = { faults: [], hint: '' };
 
 /**
  * Gives the dashboard access to shards 1 and above on Kubernetes. Each shard has its own namespace
  * and RBAC permissions.
  */
-export class ShardsOnKubernetes implements ShardSource {
+export class ShardsOnKubernetes {
+  /** The probes of all shards, because the status of shard 0 covers the others. */
+  readonly probes: PolledProbes = new PolledProbes();
   readonly #first: InstalledStack;
   readonly #cuts: Cuts;
   readonly #isReadOnly: boolean;
@@ -30,12 +30,10 @@ export class ShardsOnKubernetes implements ShardSource {
     this.#isReadOnly = isReadOnly;
     this.#first = first;
     this.#cuts = cuts;
+    this.probes.add(first);
   }
 
-  readonly count = async (): Promise<number> =>
-    shardsIn(await this.#first.pods(AbortSignal.timeout(TIMEOUT_MS)));
-
-  readonly open: ShardSource['open'] = async (shard) => {
+  readonly open: OpenShard = async (shard) => {
     const kube = this.#first.kube.in(shardNamespace(this.#first.kube.namespace, shard));
     const stack = new InstalledStack(await findStack(kube, this.#closing.signal));
     try {
@@ -43,6 +41,7 @@ export class ShardsOnKubernetes implements ShardSource {
       const access = this.#isReadOnly ? undefined : await accessTo(stack, () => platform);
       platform = new OnKubernetes({
         stack,
+        probes: this.probes,
         cuts: this.#cuts,
         ...(this.#isReadOnly ? NO_FAULTS : await permissionsOf(stack, this.#cuts)),
         // Only shard 0 runs nginx, so these two nginx callbacks do nothing for the other shards.
@@ -51,6 +50,7 @@ export class ShardsOnKubernetes implements ShardSource {
       });
       this.#closing.signal.throwIfAborted();
       this.#stacks.push(stack);
+      this.probes.add(stack);
       return { platform, ...(access && { access }) };
     } catch (error) {
       stack.forwards.close();
@@ -94,7 +94,7 @@ export async function accessTo(
 export async function permissionsOf(
   { kube }: InstalledStack,
   cuts: Cuts,
-): Promise<Pick<Hello, 'faults' | 'hint'>> {
+): Promise<Required<Offer>> {
   const may = (verb: string, subresource = ''): Promise<boolean> =>
     kube.may({ verb, resource: 'pods', subresource, namespace: kube.namespace }).catch(() => false);
   const [exec, remove, cut] = await Promise.all([

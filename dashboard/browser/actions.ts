@@ -1,7 +1,7 @@
-import { canBeCut, type Details, type Fault, type Order } from '../protocol.ts';
-import { problemOf, promiseOf, SAYS } from '../world/words.ts';
-import type { World } from '../world/world.ts';
-import { all, byId, escaped, fill, sign } from './elements.ts';
+import { canBeCut, type Details, type Fault, type Order, type Part } from '../protocol.ts';
+import { lastingFault } from './cards.ts';
+import { all, byId, escaped, fill, sign, write } from './elements.ts';
+import type { Received } from './received.ts';
 
 const REFRESH_MS = 1000;
 
@@ -28,46 +28,41 @@ const BUTTONS: Readonly<Record<Fault, Pick<Button, 'icon' | 'name' | 'how'>>> = 
   delete: { icon: 'dead', name: 'Delete its pod', how: 'kubectl delete pod' },
 };
 
-function buttonsFor(world: World, part: string): string {
-  if (world.mode === 'read-only') return '';
-  const back = { order: 'back', part, icon: 'healing' } as const;
-  if (world.is(part, 'dead')) {
-    return world.isSimulated ? button({ ...back, name: 'Start it', how: '' }) : '';
-  }
-  if (world.is(part, 'frozen', 'cut')) {
-    const how = world.is(part, 'cut') ? 'restore its network' : 'kill -CONT';
-    return button({ ...back, name: 'Recover it', how });
-  }
+function buttonsFor(got: Received, chosen: Part): string {
+  const part = chosen.name;
+  const { faults = [] } = got.offerFor(part);
+  const lasting = lastingFault(got, chosen);
+  if (lasting !== undefined && faults.length > 0)
+    return button({ order: 'back', part, icon: 'healing', name: 'Recover it', how: lasting });
   const isPossible = (fault: Fault): boolean =>
-    world.homeOf(part).faults.includes(fault === 'pause' ? 'freeze' : fault) &&
-    (fault !== 'pause' || (world.virtualIp !== null && part.startsWith('nginx'))) &&
+    faults.includes(fault === 'pause' ? 'freeze' : fault) &&
+    (fault !== 'pause' || (got.whole?.virtualIp !== undefined && part.startsWith('nginx'))) &&
     (fault !== 'kill' || part !== 'clients') &&
     (fault !== 'cut' ||
       canBeCut(part) ||
-      (world.where === 'kubernetes' && part.startsWith('gateway')));
+      (got.hello?.where === 'kubernetes' && part.startsWith('gateway')));
   return (Object.keys(BUTTONS) as Fault[])
     .filter(isPossible)
     .map((fault) => button({ order: fault, part, ...BUTTONS[fault] }))
     .join('');
 }
 
-/** Fetches the details of a component. Resolves to null if none are available. */
-export type Ask = (part: string) => Promise<Details | null>;
+/** Fetches the details of a component. Resolves to the reason if there are none. */
+export type Ask = (part: string) => Promise<Details | string>;
 
 /** Opens a popover beside a component's card, with its fault buttons and details. */
-export function offer(world: World, name: string, detailsOf: Ask): void {
-  const part = world.parts.get(name);
-  if (part === undefined) return;
+export function offer(got: Received, name: string, detailsOf: Ask): void {
+  if (got.part(name) === undefined) return;
   const actions = byId('actions');
-  const { hint } = world.homeOf(name);
-  actions.innerHTML = `<h2 id="actions-title">${world.withShard(name)} <small id="actions-state"></small></h2>
-    <p id="actions-promise"></p>
+  const { hint = '' } = got.offerFor(name);
+  actions.innerHTML = `<h2 id="actions-title">${got.withShard(name)} <small id="actions-state"></small></h2>
+    <p id="actions-problem"></p>
     <menu id="actions-menu"></menu>
     <dl id="actions-facts"></dl>
     <pre id="actions-log" tabindex="0" aria-label="Last lines of its log"></pre>
     ${hint === '' ? '' : `<p class="hint">${escaped(hint)}</p>`}`;
   shown = name;
-  refreshActions(world);
+  refreshActions(got);
   if (!actions.matches(':popover-open')) actions.showPopover();
   for (const card of all('.part')) card.toggleAttribute('data-chosen', card.id === name);
   place(actions, byId(name));
@@ -84,24 +79,25 @@ export function offer(world: World, name: string, detailsOf: Ask): void {
 }
 
 /** Redraws the popover, because a component's state can change while the popover is open. */
-export function refreshActions(world: World): void {
-  const part = world.parts.get(shown);
+export function refreshActions(got: Received): void {
+  const part = got.part(shown);
   if (shown !== '' && part === undefined) {
     // The component was removed by a scale-down, so its card is gone.
     shown = '';
     byId('actions').hidePopover();
   }
   if (part === undefined || document.getElementById('actions-menu') === null) return;
-  fill(byId('actions-state'), SAYS[part.state] || part.role);
-  fill(byId('actions-promise'), escaped(problemOf(part)) || promiseOf(world, part));
-  fill(byId('actions-menu'), buttonsFor(world, shown));
+  write('actions-state', [part.role, part.state].filter(Boolean).join(', '));
+  write('actions-problem', part.problem ?? '');
+  fill(byId('actions-menu'), buttonsFor(got, part));
 }
 
-function drawDetails(details: Details | null): void {
-  const facts = details?.facts ?? [['', 'No details are available.'] as const];
+function drawDetails(details: Details | string): void {
+  const { facts, log } =
+    typeof details === 'string' ? { facts: [['', details] as const], log: [] } : details;
   const lines = facts.map(([name, value]) => `<dt>${escaped(name)}</dt><dd>${escaped(value)}</dd>`);
   fill(byId('actions-facts'), lines.join(''));
-  fill(byId('actions-log'), escaped((details?.log ?? []).join('\n')));
+  fill(byId('actions-log'), escaped(log.join('\n')));
 }
 
 /** Positions the popover beside the card, or below if there is no room, inside the viewport. */

@@ -1,8 +1,10 @@
-import type { World } from '../world/world.ts';
+import { isRunning } from '../protocol.ts';
 import { all, byId, fill, isUpright } from './elements.ts';
 import { poolOf } from './layout.ts';
+import type { Received } from './received.ts';
+import type { Sample } from './traffic.ts';
 
-type Kind = 'reads' | 'writes' | 'copies' | 'soon' | 'order';
+type Kind = 'reads' | 'writes' | 'copies';
 
 interface Flow {
   readonly from: string;
@@ -42,49 +44,49 @@ function join(from: readonly string[], to: readonly string[], how: How): readonl
   }));
 }
 
-function flowsOf(world: World): readonly Flow[] {
-  const members = world.names('mysql');
-  const orders = members
-    .filter((name) => world.is(name, 'fenced', 'promoting'))
-    .map((to): Flow => ({ from: 'operator', to, kind: 'order', width: 0, every: 0, shift: 0 }));
-  const always = [...orders, ...gatewayFlows(world)];
-  if (world.load === 'off' || world.isDatabaseOnly) return always;
-  const dense = world.load === 'heavy' ? 0.6 : 1;
+/** The names of the running components of a kind, optionally only those with a role. */
+const running = (got: Received, kind: string, role?: string): readonly string[] =>
+  got
+    .ofKind(kind)
+    .filter((part) => isRunning(part) && (role === undefined || part.role === role))
+    .map(({ name }) => name);
+
+/** A line is drawn only for the kinds of requests that succeed now. */
+function flowsOf(got: Received, sample: Sample | null): readonly Flow[] {
+  const dense = got.load === 'heavy' ? 0.6 : 1;
   const reads = { kind: 'reads', width: 10, every: 16 * dense } as const;
   const writes = { kind: 'writes', width: 6, every: 26 * dense } as const;
-  const up = (kind: string): readonly string[] =>
-    world.names(kind).filter((name) => world.is(name, 'up'));
+  const kinds = [reads, writes].filter(({ kind }) => (sample?.[kind] ?? 0) > 0);
   // The simulation has no web processes, so its clients connect to the database directly.
-  const edges = ends(entrances(world));
-  const webs = ends(up(world.isSimulated ? 'clients' : 'web'));
+  const edges = ends(entrances(got));
+  const webs = ends(running(got, got.isSimulated ? 'clients' : 'web'));
   const targets = edges.length + webs.length === 4 ? webs.toReversed() : webs;
-  const toWebs = [reads, writes].flatMap((kind) => [
+  const toWebs = kinds.flatMap((kind) => [
     ...join(['clients'], edges, kind),
     ...join(edges, targets, kind),
   ]);
-  return [...toWebs, ...readsOf(world, webs, reads), ...writesOf(world, webs, writes), ...always];
+  const writers = [...(kinds.includes(writes) ? webs : []), ...usedGateways(got)];
+  const primary = running(got, 'mysql', 'primary');
+  const copies = { ...writes, kind: 'copies', width: 4 } as const;
+  return [
+    ...toWebs,
+    ...(kinds.includes(reads) ? readsOf(got, webs, reads) : []),
+    ...join(writers, primary, writes),
+    ...join(writers.length === 0 ? [] : primary, running(got, 'mysql', 'replica'), copies),
+  ];
 }
 
-/**
- * Returns the traffic lines that start at each gateway that has clients. Returns no lines in the
- * diagram's vertical layout, where the gateways are not drawn beside the MySQL members.
- */
-function gatewayFlows(world: World): readonly Flow[] {
-  const used = world
-    .names('gateway')
-    .filter((name) => world.is(name, 'up') && (world.gateway?.connections[name] ?? 0) > 0);
-  if (used.length === 0 || isUpright()) return [];
-  const flows = writesOf(world, used, { kind: 'writes', width: 6, every: 26 });
-  // Avoid drawing replication twice: the test clients' flows already include it.
-  const hasCopies = world.load !== 'off' && !world.isDatabaseOnly;
-  return flows.filter(({ kind }) => kind !== 'copies' || !hasCopies);
-}
+/** The gateways that have clients. In the vertical layout, they are not beside the members. */
+const usedGateways = (got: Received): readonly string[] =>
+  (isUpright() ? [] : running(got, 'gateway')).filter((name) =>
+    got.gateway?.processes.some((one) => one.name === name && one.connections > 0),
+  );
 
 /** The nginx processes that receive requests: with a virtual IP, only its holder. */
-function entrances(world: World): readonly string[] {
-  const { virtualIp, holder } = world;
-  if (virtualIp !== null && virtualIp.isBypassed !== true) return holder === null ? [] : [holder];
-  return world.names('nginx').filter((name) => world.is(name, 'up'));
+function entrances(got: Received): readonly string[] {
+  const { virtualIp } = got.whole ?? {};
+  const isDirect = virtualIp === undefined || virtualIp.isBypassed === true;
+  return running(got, 'nginx').filter((name) => isDirect || name === virtualIp.holder);
 }
 
 /**
@@ -95,53 +97,21 @@ const ends = (names: readonly string[]): readonly string[] => [
   ...new Set(names.map((name) => poolOf(name)?.id ?? name)),
 ];
 
-/** The members that are up, excluding the primary. */
-const replicasOf = (world: World): readonly string[] =>
-  world
-    .names('mysql')
-    .filter(
-      (name) => world.is(name, 'up') && world.parts.get(name)?.role.endsWith('primary') !== true,
-    );
-
 /** Returns the read flows: to Redis for cached responses, and to the replicas for cache misses. */
-function readsOf(world: World, webs: readonly string[], reads: How): readonly Flow[] {
-  const replicas = replicasOf(world);
+function readsOf(got: Received, webs: readonly string[], reads: How): readonly Flow[] {
+  const replicas = running(got, 'mysql', 'replica');
   // Without Sentinels, every Redis server is a master, so reads may flow to several of them.
-  const masters = world
-    .names('redis')
-    .filter((name) => world.is(name, 'up') && world.parts.get(name)?.role === 'master');
-  if (masters.length > 0) {
-    const few = { ...reads, width: 3, every: reads.every * 4 };
-    return [...join(webs, masters, reads), ...join(webs, replicas, few)];
-  }
-  if (world.isSimulated) return join(webs, replicas, reads);
-  const readable = world
-    .names('mysql')
-    .filter((name) => world.is(name, 'up', 'fenced', 'promoting'));
-  return join(webs, readable, reads);
-}
-
-/** Returns the write and replication flows. Without a primary, shows where writes are pending. */
-function writesOf(world: World, webs: readonly string[], writes: How): readonly Flow[] {
-  const members = world.names('mysql');
-  const primary = members.find(
-    (name) => world.is(name, 'up') && world.parts.get(name)?.role === 'primary',
-  );
-  if (primary !== undefined) {
-    const copies = { ...writes, kind: 'copies', width: 4 } as const;
-    return [...join(webs, [primary], writes), ...join([primary], replicasOf(world), copies)];
-  }
-  const next = members.filter(
-    (name) => world.is(name, 'promoting') || (world.isFailingOver && world.failover?.from === name),
-  );
-  return join(webs, next, { kind: 'soon', width: 0, every: 0 });
+  const masters = running(got, 'redis', 'master');
+  if (masters.length === 0) return join(webs, replicas, reads);
+  const few = { ...reads, width: 3, every: reads.every * 4 };
+  return [...join(webs, masters, reads), ...join(webs, replicas, few)];
 }
 
 /**
  * Draws the diagram's animated traffic lines. Replacing the SVG restarts the animation, so the SVG
  * is replaced only when a line is added, removed or moved.
  */
-export function drawFlows(world: World): void {
+export function drawFlows(got: Received, sample: Sample | null): void {
   const svg = all('.flows')[0] as unknown as SVGSVGElement;
   const box = svg.getBoundingClientRect();
   const place = (id: string): Bounds => {
@@ -158,7 +128,9 @@ export function drawFlows(world: World): void {
     };
   };
   const knot: Knot = { ...place('clients'), trunk: place('mysql-0').left - 17 };
-  const paths = flowsOf(world).map((flow) => pathOf(flow, place(flow.from), place(flow.to), knot));
+  const paths = flowsOf(got, sample).map((flow) =>
+    pathOf(flow, place(flow.from), place(flow.to), knot),
+  );
   fill(svg, paths.join(''));
 }
 
@@ -169,13 +141,8 @@ interface Knot extends Bounds {
 
 function pathOf(flow: Flow, a: Bounds, b: Bounds, knot: Knot): string {
   const { from, to, kind, width, every, shift } = flow;
-  if (kind === 'order') {
-    const d = `M${a.left} ${b.y}H${b.right + 4}m6 -5l-6 5l6 5`;
-    return isUpright() ? '' : `<path class="order" d="${d}"/>`;
-  }
   const line = { start: a, end: b, side: kind === 'reads' ? -5 : 5, knot, from, to };
   const d = kind === 'copies' ? around(a, b) : isUpright() ? down(line) : across(line);
-  if (kind === 'soon') return `<path class="soon" d="${d}"/>`;
   const steps = `animation-timing-function: steps(${Math.round(every / 2)})`;
   const run = `--every: ${every}; --shift: ${shift}; ${steps}`;
   return (

@@ -1,19 +1,18 @@
-import { connectionsOf, waitingText } from '../world/gateway.ts';
-import { number } from '../world/words.ts';
-import type { World } from '../world/world.ts';
+import { counted, number } from '../words.ts';
 import { all, byId, write } from './elements.ts';
+import type { Received } from './received.ts';
 
 /** Draws the gateway's addresses and counters. `drawCards` draws the cards of its processes. */
-export function drawGateway(world: World): void {
-  const { gateway } = world;
-  byId('gateways').hidden = world.names('gateway').length === 0;
+export function drawGateway(got: Received): void {
+  const { gateway } = got;
+  byId('gateways').hidden = got.ofKind('gateway').length === 0;
   const waiting = gateway?.waiting ?? 0;
   const figures: Readonly<Record<string, number>> =
     gateway === null
       ? {}
       : {
           ...gateway.counts,
-          connections: connectionsOf(gateway),
+          connections: got.connections,
           errors: gateway.counts.abort + gateway.counts.close,
         };
   for (const element of all('[data-figure]')) {
@@ -24,6 +23,6 @@ export function drawGateway(world: World): void {
   }
   write('endpoint', gateway?.address ?? '–');
   write('read-endpoint', gateway?.readAddress ?? '–');
-  write('holding', waitingText(gateway, world.operator));
-  byId('holding').dataset['holds'] = String(waiting > 0 || gateway?.throttled !== undefined);
+  write('holding', `${waiting > 0 ? counted(waiting, 'session') : 'no sessions'} waiting`);
+  byId('holding').dataset['holds'] = String(waiting > 0);
 }

@@ -1,5 +1,5 @@
-import { byName, type World } from '../world/world.ts';
 import { all, isUpright } from './elements.ts';
+import { byName, type Received } from './received.ts';
 
 /**
  * The maximum number of full-size cards per layer. A layer with more processes is drawn as small
@@ -24,18 +24,16 @@ export const poolOf = (name: string): Element | null =>
  * Shows one card per component. `index.html` defines the first card of each kind, and the others
  * are cloned from it.
  */
-export function arrangeCards(world: World): void {
-  const { parts } = world;
-  if (parts.size === 0 && world.shards.length === 0) return;
-  for (const name of parts.keys()) if (document.getElementById(name) === null) addCard(name);
+export function arrangeCards(got: Received): void {
+  const parts = new Set(got.parts.map(({ name }) => name));
+  for (const name of parts) if (document.getElementById(name) === null) addCard(name);
   for (const card of all('.part')) {
     if (!parts.has(card.id) && copies.has(card)) itemOf(card).remove();
     else itemOf(card).hidden = !parts.has(card.id);
   }
   const most = MOST_CARDS[isUpright() ? 'upright' : 'wide'];
   for (const list of all('.layer ul')) list.classList.toggle('pool', list.children.length > most);
-  for (const sentinels of all('.sentinels'))
-    sentinels.hidden = world.names('sentinel').length === 0;
+  for (const sentinels of all('.sentinels')) sentinels.hidden = got.ofKind('sentinel').length === 0;
 }
 
 function addCard(name: string): void {

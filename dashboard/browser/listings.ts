@@ -1,7 +1,7 @@
 import type { Listing, Row } from '../protocol.ts';
-import { clock } from '../world/words.ts';
+import { clock } from '../words.ts';
 import { all, escaped, fill } from './elements.ts';
-import { listingAt } from './stream.ts';
+import { read } from './stream.ts';
 
 const REFRESH_MS = 5000;
 
@@ -39,7 +39,7 @@ function follow(panel: HTMLDetailsElement): void {
     const selection = getSelection();
     if (selection?.isCollapsed === false && content.contains(selection.anchorNode)) return;
     isLoading = true;
-    const result = await listingAt(`/${panel.id}`);
+    const result = await read<Listing>(`/${panel.id}`);
     isLoading = false;
     fill(content, typeof result === 'string' ? `<p>${escaped(result)}</p>` : htmlOf(result));
   };
@@ -51,7 +51,7 @@ function follow(panel: HTMLDetailsElement): void {
   setInterval(() => void refresh(), REFRESH_MS);
 }
 
-/** Keeps the history and the sessions up to date. The style sheet hides them during a drill. */
+/** Keeps the history and the sessions up to date. The style sheet hides them during a drill, and without the key. */
 export function followListings(): void {
   for (const panel of all('.listings details')) follow(panel as HTMLDetailsElement);
 }

@@ -1,82 +1,54 @@
 /*
- * The dashboard's browser entry point. It reads the server's events (`stream.ts`), plays them into
- * the view model (`../world/`), draws each frame (`picture.ts`), and sends clicks as commands.
+ * The dashboard's browser entry point. It reads the server's events (`stream.ts`), keeps the latest
+ * of each kind (`received.ts`), draws them (`picture.ts`), and sends clicks as commands.
  */
 
-import type { Load, DashboardEvent, Order, Scenario } from '../protocol.ts';
-import { Playhead } from '../world/playhead.ts';
-import { Shards } from '../world/shards.ts';
-import { TrafficMemory } from '../world/traffic.ts';
-import { headlineOf } from '../world/words.ts';
+import type { Load, DashboardEvent, Details, Order, Scenario } from '../protocol.ts';
 import { offer } from './actions.ts';
 import { confirm } from './confirmation.ts';
 import { all, byId, isUpright, loadInputs } from './elements.ts';
 import { followListings } from './listings.ts';
 import { draw, refuse } from './picture.ts';
-import { detailsOf, listen, send } from './stream.ts';
+import { Received } from './received.ts';
+import { listen, read, send } from './stream.ts';
 import { markNews, record } from './timeline.ts';
+import type { Sample } from './traffic.ts';
 
 /** The frame rate is low because the dashboard shares CPU cores with the stack that it shows. */
-const FRAME_MS = 75;
+const FRAME_MS = 250;
 /** Events arrive twice a second. After this long without one, the status is shown as unknown. */
 const SILENCE_MS = 1500;
 const LATE_MS = 200;
+/** Traffic is reported with this delay, and averaged over `SPAN_MS`. */
+const TRAFFIC_DELAY_MS = 250;
+const SPAN_MS = 500;
 
-const shards = new Shards();
-const traffic = new TrafficMemory();
-const playhead = new Playhead((news) => {
-  shards.apply(news);
-  markNews(news, shards.view);
-});
+const got = new Received();
 
 /** How far the server's clock is ahead of the browser's, in milliseconds. */
 let ahead = 0;
 let lastEventAt = Date.now();
-let isWelcome = false;
-/** Time of the last frame, by the browser's clock. */
-let framedAt = performance.now();
 
 const now = (): number => Date.now() + ahead;
-const deafSince = (): number | null =>
-  Date.now() - lastEventAt > SILENCE_MS ? lastEventAt + ahead : null;
+const sample = (): Sample | null => got.traffic.sample(now() - TRAFFIC_DELAY_MS, SPAN_MS);
 
-function onEvent(received: DashboardEvent): void {
-  const news = { faults: [], hint: '', log: [], reason: '', ...received };
-  if (news.kind === 'hello') byId('no-key').hidden = news.hasKey === true;
+function onEvent(news: DashboardEvent): void {
   lastEventAt = Date.now();
   if (news.kind === 'hello' || news.kind === 'beat') ahead = news.at - lastEventAt;
-  if (news.kind === 'hello') isWelcome = true;
-  if (news.kind === 'traffic') traffic.add(news.at, news.moments);
-  playhead.add(news, shards.selected);
-  // Show the effect of a button immediately instead of on the next frame.
-  if (news.kind === 'fault' || news.kind === 'load') drawNow();
+  got.apply(news);
+  markNews(news, got);
+  if (news.kind === 'status' || news.kind === 'load') drawNow();
 }
 
 function drawNow(): void {
-  const { at, isSlow } = playhead;
-  const world = shards.view;
-  const since = deafSince();
-  draw(world, {
-    at,
-    isSlow,
-    now: now(),
-    isUnheard: since !== null,
-    headline: headlineOf(world, { at, isSlow, deafSince: since }),
-    live: traffic.sample(now() - 250, 500),
-    sample: since === null ? traffic.sample(at, isSlow ? 40 : 500) : null,
-  });
-  for (const input of loadInputs()) input.checked = input.value === world.load;
+  if (got.hello === undefined || document.hidden) return;
+  const deafSince = Date.now() - lastEventAt > SILENCE_MS ? lastEventAt + ahead : null;
+  draw(got, { now: now(), sample: sample(), deafSince });
+  for (const input of loadInputs()) input.checked = input.value === got.load;
 }
 
 function frame(): void {
-  const passedMs = performance.now() - framedAt;
-  framedAt += passedMs;
-  if (!isWelcome || document.hidden) return;
-  // Advance slow motion by the elapsed time, so that dropped frames do not prolong it.
-  playhead.advance(playhead.isSlow ? passedMs : FRAME_MS, now(), () => {
-    const { at, isSlow } = playhead;
-    record(shards.view, traffic, { at, isSlow });
-  });
+  if (!document.hidden) record(got, now(), sample());
   drawNow();
 }
 
@@ -91,9 +63,8 @@ const order = async (command: Order): Promise<void> => {
 };
 
 function select(shard: number): void {
-  shards.selected = shard;
+  got.selected = shard;
   byId('actions').hidePopover();
-  playhead.toLive();
   drawNow();
 }
 
@@ -102,10 +73,9 @@ addEventListener('click', ({ target }) => {
   if (button === null) return;
   const { do: action, part = '', scenario, shard: tile } = button.dataset;
   if (tile !== undefined) return select(Number(tile));
-  const shard = shards.selected;
+  const shard = got.selected;
   if (button.matches('.part'))
-    return offer(shards.view, button.id, (name) => detailsOf(name, shard));
-  if (action === 'live') return playhead.toLive();
+    return offer(got, button.id, (name) => read<Details>(`/part/${name}?shard=${shard}`));
   const where = shard === 0 ? {} : { shard };
   if (scenario !== undefined) void order({ do: 'story', story: scenario as Scenario, ...where });
   else void order({ do: action as 'kill', part, ...where });

@@ -1,48 +1,58 @@
-import type { Sample } from '../world/traffic.ts';
-import type { Headline } from '../world/words.ts';
-import type { World } from '../world/world.ts';
 import { refreshActions } from './actions.ts';
-import { drawCards, drawHeadline, drawLog, drawVerdict, type Now } from './cards.ts';
-import { all, byId } from './elements.ts';
+import { drawCards } from './cards.ts';
+import { drawClients } from './clients.ts';
+import { byId, write } from './elements.ts';
 import { drawFlows } from './flows.ts';
 import { drawGateway } from './gateway.ts';
 import { arrangeCards } from './layout.ts';
-import { drawMigration } from './migration.ts';
+import type { Received } from './received.ts';
 import { drawShards } from './shards.ts';
+import { drawStatus, type Narration } from './status.ts';
 import { drawTimeline } from './timeline.ts';
+import type { Sample } from './traffic.ts';
 import { drawVirtualIp } from './virtual-ip.ts';
 
 const REFUSAL_MS = 6000;
 
-/** The data that is needed to draw a frame, in addition to the `World` view model. */
-export interface Look extends Now {
-  readonly isSlow: boolean;
-  readonly headline: Headline;
-  /** The test clients' current traffic, even while the diagram shows an earlier time. */
-  readonly live: Sample | null;
+/** What a frame needs besides the server's events. */
+interface Frame {
+  /** The time by the server's clock. */
+  readonly now: number;
+  /** The test clients' traffic, or null if it is unknown. */
+  readonly sample: Sample | null;
+  /** When the event stream went silent, or null while it is connected. */
+  readonly deafSince: number | null;
+  readonly narration?: Narration | undefined;
+}
+
+function keyCommand({ hello }: Received): string {
+  const target = hello?.where === 'kubernetes' ? ' --target kubernetes' : '';
+  const mode = hello?.mode === 'read-only' ? ' --read-only' : '';
+  return `npx holdfast${target} dashboard${mode}`;
 }
 
 /** Draws one frame of the whole dashboard. */
-export function draw(world: World, frame: Look): void {
-  document.body.classList.toggle('database-only', world.isDatabaseOnly);
-  document.body.classList.toggle('unmeasured', world.isUnmeasured);
-  drawVerdict(world, { ...frame, sample: frame.live });
-  drawMigration(world);
-  drawShards(world);
-  drawHeadline(frame.headline);
-  arrangeCards(world);
-  drawCards(world, frame);
-  drawVirtualIp(world);
-  drawGateway(world);
-  drawFlows(world);
-  drawTimeline(world);
-  drawLog(world);
-  refreshActions(world);
-  const picture = all('.picture')[0];
-  picture?.classList.toggle('untouched', world.fault === null && world.failover === null);
-  picture?.classList.toggle('watched', world.faults.length === 0);
-  picture?.classList.toggle('slowed', frame.isSlow);
-  picture?.classList.toggle('deaf', frame.isUnheard);
+export function draw(got: Received, { now, sample, deafSince, narration }: Frame): void {
+  const { classList, dataset } = document.body;
+  const { mode = '', hasKey = false, caption = '' } = got.hello ?? {};
+  if (dataset['mode'] !== mode) dataset['mode'] = mode;
+  classList.toggle('no-key', !hasKey);
+  classList.toggle('watched', !got.mayAct);
+  classList.toggle('database-only', got.isDatabaseOnly);
+  classList.toggle('unmeasured', got.isUnmeasured);
+  classList.toggle('no-state', deafSince !== null || got.parts.length === 0);
+  write('caption', caption);
+  write('key-command', mode === '' ? 'the drill or the replay' : keyCommand(got));
+  drawStatus(got, deafSince, narration);
+  drawClients(got, now, sample);
+  drawShards(got);
+  arrangeCards(got);
+  drawCards(got);
+  drawVirtualIp(got);
+  drawGateway(got);
+  drawFlows(got, sample);
+  drawTimeline(got);
+  refreshActions(got);
 }
 
 /** Shows for a few seconds why a command was refused. `undefined` hides the message. */

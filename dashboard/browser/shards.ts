@@ -1,24 +1,24 @@
-import { healthOf, isDown } from '../world/shards.ts';
-import { SAYS } from '../world/words.ts';
-import type { World } from '../world/world.ts';
 import { byId, escaped, fill, write } from './elements.ts';
+import type { Received } from './received.ts';
 
 /** Draws one tile per shard if there are several shards. Clicking a tile selects its shard. */
-export function drawShards({ shards, shard: selected }: World): void {
+export function drawShards({ whole, selected }: Received): void {
   const row = byId('shards');
-  row.hidden = shards.length === 0;
+  row.hidden = whole?.shards === undefined;
   write('database', row.hidden ? 'Database' : `Shard ${selected}`);
-  shards.forEach((shard, index) => {
+  whole?.shards?.forEach(({ level, situation, primary, members }, index) => {
     const tile = (row.children[index] ?? addTile(row, index)) as HTMLElement;
-    const health = healthOf(shard);
-    tile.dataset['health'] = isDown(shard) ? 'down' : health;
+    tile.dataset['level'] = level;
     tile.ariaPressed = String(index === selected);
-    const primary = escaped(shard.whoIs('primary') ?? '–');
+    const dots = members.map(
+      ({ name, role }) =>
+        `<i class="${escaped(role)}" role="img" aria-label="${escaped(`${name}: ${role}`)}"></i>`,
+    );
     fill(
       tile,
-      `<b>Shard ${index}</b><span class="members">${membersOf(shard)}</span>` +
-        `<span class="health">${health}</span>` +
-        `<span class="leader"><small>primary </small>${primary}</span>`,
+      `<b>Shard ${index}</b><span class="members">${dots.join('')}</span>` +
+        `<span class="health">${escaped(level === 'critical' ? (situation ?? level) : level)}</span>` +
+        `<span class="leader"><small>primary </small>${escaped(primary ?? '–')}</span>`,
     );
   });
 }
@@ -29,13 +29,4 @@ function addTile(row: HTMLElement, shard: number): HTMLElement {
   tile.dataset['shard'] = String(shard);
   row.append(tile);
   return tile;
-}
-
-function membersOf(shard: World): string {
-  const dots = shard.names('mysql').map((name) => {
-    const { state = 'starting', role = '' } = shard.parts.get(name) ?? {};
-    const label = escaped(`${name}: ${SAYS[state] || role}`);
-    return `<i class="${state === 'up' ? role : state}" role="img" aria-label="${label}"></i>`;
-  });
-  return dots.join('');
 }

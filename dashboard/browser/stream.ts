@@ -1,4 +1,4 @@
-import type { Details, DashboardEvent, FaultOrder, Listing, Order } from '../protocol.ts';
+import type { DashboardEvent, FaultOrder, Order } from '../protocol.ts';
 
 /**
  * The stream is considered disconnected after this long without data, even if the browser reports
@@ -78,24 +78,14 @@ export async function send(order: Order): Promise<string | readonly FaultOrder[]
 }
 
 /**
- * Fetches the history or the sessions.
+ * Fetches a listing, or the details of a component.
  * @returns the error message if the request fails
  */
-export async function listingAt(path: string): Promise<Listing | string> {
+export async function read<T extends object>(path: string): Promise<T | string> {
   try {
     const response = await fetch(path, { headers });
-    return response.ok ? ((await response.json()) as Listing) : await response.text();
+    return response.ok ? ((await response.json()) as T) : await response.text();
   } catch {
     return UNREACHABLE;
   }
-}
-
-/**
- * Fetches a component's details.
- * @returns null if the request fails
- */
-export async function detailsOf(part: string, shard: number): Promise<Details | null> {
-  const query = shard === 0 ? '' : `?shard=${shard}`;
-  const response = await fetch(`/part/${part}${query}`, { headers }).catch(() => null);
-  return response?.ok === true ? ((await response.json()) as Details) : null;
 }

@@ -1,80 +1,72 @@
 import type { DashboardEvent } from '../protocol.ts';
-import { FAULTS } from '../world/faults.ts';
-import { columnOf, heightFor, timelineSvg, type Column, type Mark } from '../world/timeline.ts';
-import type { TrafficMemory } from '../world/traffic.ts';
-import type { World } from '../world/world.ts';
+import { FAULTS } from '../words.ts';
 import { byId } from './elements.ts';
+import type { Received } from './received.ts';
+import { heightFor, railOf, timelineSvg, type Column, type Mark } from './timeline-svg.ts';
+import type { Sample } from './traffic.ts';
 
-/**
- * The number of timeline columns to keep. Each frame adds a column, so the timeline covers less
- * time during slow-motion playback.
- */
-const KEPT = 600;
-/** The window over which request rates are averaged. */
-const SPAN_MS = 500;
-const SLOW_SPAN_MS = 40;
+/** The number of timeline columns to keep. Each frame adds one. */
+const KEPT = 300;
 const TICK_MS = 5000;
+const NONE: Sample = { reads: 0, writes: 0, held: 0, slowestRead: 0, slowestWrite: 0 };
 
 const columns: Column[] = [];
 let marks: Mark[] = [];
 /** The last nginx that held the virtual IP. */
 let holder: string | undefined;
 
-/**
- * Queues a marker for the next timeline column if the event is notable.
- * @param world used to name the shard if there are several
- */
-export function markNews(news: DashboardEvent, world?: World): void {
-  const shard = news.shard ?? 0;
+/** Queues a marker for the next timeline column if the event is notable. */
+export function markNews(news: DashboardEvent, got: Received): void {
   if (news.kind === 'fault') {
     const text = `${news.part} ${FAULTS[news.fault].done}`;
-    marks.push({ kind: 'fault', text: world?.withShard(text, shard) ?? text });
+    marks.push({ kind: 'fault', text: got.withShard(text, news.shard ?? 0) });
   }
-  if (news.kind === 'step') {
-    const isShown = shard === (world?.shard ?? 0);
-    marks.push({ kind: 'step', text: isShown ? news.step : `Shard ${shard}: ${news.step}` });
-  }
-  if (news.kind === 'gateway' && news.episode !== undefined) {
-    const { held } = news.episode;
-    marks.push({ kind: 'move', text: held > 0 ? `gateway held ${held}` : 'gateway recovery' });
-  }
-  if (news.kind !== 'virtual-ip') return;
-  const next = news.virtualIp?.holder ?? holder;
+  if (news.kind === 'said') marks.push({ kind: 'fault', text: news.text });
+  const next = got.whole?.virtualIp?.holder ?? holder;
   if (holder !== undefined && next !== holder) marks.push({ kind: 'move', text: `IP → ${next}` });
   holder = next;
 }
 
+function railsOf({ shards }: Received): Column['rails'] {
+  const rails = [...shards].flatMap(([shard, { view }]) =>
+    view.parts.map(({ name, role, level }) => {
+      const duty = name === view.virtualIp?.holder ? 'holder' : (role ?? '');
+      return [railOf(name, shard), level === 'healthy' ? duty : level] as const;
+    }),
+  );
+  return Object.fromEntries(rails);
+}
+
 /**
- * Adds a timeline column for the displayed time `at`. Slow-motion playback jumps back in time, so
- * any columns after `at` are dropped first. Also lets the view model observe the traffic.
+ * Adds a timeline column. The demo website can go back in time, so later columns are dropped first.
+ * @param sample the test clients' traffic, or null if it is unknown
  */
-export function record(
-  world: World,
-  traffic: TrafficMemory,
-  { at, isSlow }: { readonly at: number; readonly isSlow: boolean },
-): void {
+export function record(got: Received, at: number, sample: Sample | null): void {
   while ((columns.at(-1)?.at ?? 0) > at) columns.pop();
-  world.observe(traffic, at);
-  const forMs = isSlow ? SLOW_SPAN_MS : SPAN_MS;
-  columns.push(columnOf(world, traffic, { at, isSlow, marks, forMs }));
+  const { verdict, load, gateway, connections, isDatabaseOnly } = got;
+  columns.push({
+    ...(sample ?? NONE),
+    at,
+    marks,
+    connections,
+    isBlank: sample === null && load !== 'off' && !isDatabaseOnly,
+    waiting: gateway?.waiting ?? 0,
+    failed: (verdict?.failed ?? 0) + (verdict?.endedWithEdge ?? 0),
+    rails: railsOf(got),
+  });
   marks = [];
   if (columns.length > KEPT) columns.shift();
 }
 
-export function drawTimeline(world: World): void {
-  const { virtualIp, isUnmeasured } = world;
-  const gateways = isUnmeasured ? world.names('gateway') : [];
-  const edges = virtualIp === null ? [] : world.names('nginx');
-  const names = [...edges, ...gateways, ...world.names('mysql')];
+export function drawTimeline(got: Received): void {
+  const { whole, isUnmeasured } = got;
+  const gateways = isUnmeasured ? got.ofKind('gateway') : [];
+  const edges = whole?.virtualIp === undefined ? [] : got.ofKind('nginx');
+  const names = [...edges, ...gateways, ...got.ofKind('mysql')].map(({ name }) => name);
   const lanes = !isUnmeasured ? 'clients' : gateways.length > 0 ? 'gateway' : 'none';
   const svg = byId('timeline');
   svg.style.height = `${heightFor({ names, lanes })}px`;
-  const shard = world.shards.length === 0 ? undefined : world.shard;
-  svg.innerHTML = timelineSvg(columns, {
-    names,
-    shard,
-    lanes,
-    width: svg.clientWidth,
-    tickMs: TICK_MS,
-  });
+  const shard = whole?.shards === undefined ? undefined : got.selected;
+  const width = svg.clientWidth;
+  svg.innerHTML = timelineSvg(columns, { names, shard, lanes, width, tickMs: TICK_MS });
 }

@@ -35,21 +35,17 @@ function withoutTypes(text: string): string {
 /**
  * Returns all static files by URL path. There is no build step: types are stripped from the
  * TypeScript files, which keep their names and line numbers.
- * @param mode is declared in the HTML, so that a read-only page never shows its controls
  */
-export function servedFiles(mode = ''): ReadonlyMap<string, ServedFile> {
+export function servedFiles(): ReadonlyMap<string, ServedFile> {
   const namesIn = (directory: string): readonly string[] =>
     readdirSync(join(ROOT, directory))
       .filter((name) => /^[a-z-]+\.(html|css|svg|ts)$/.test(name))
       .map((name) => `${directory}/${name}`);
   return new Map(
-    [...namesIn('browser'), ...namesIn('world'), 'protocol.ts'].map((name) => {
+    [...namesIn('browser'), 'protocol.ts', 'words.ts'].map((name) => {
       const extension = name.slice(name.lastIndexOf('.') + 1);
       const text = readFileSync(join(ROOT, name), 'utf8');
-      const body =
-        extension === 'ts'
-          ? withoutTypes(text)
-          : text.replace('data-mode=""', `data-mode="${mode}"`);
+      const body = extension === 'ts' ? withoutTypes(text) : text;
       const file = { type: TYPES[extension] ?? '', body: gzipSync(body, { level: 9 }) };
       return [name === 'browser/index.html' ? '/' : `/${name}`, file] as const;
     }),

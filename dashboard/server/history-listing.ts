@@ -1,8 +1,8 @@
-import type { History, HistoryEntry, PrimaryChange } from '../../common/history/entry.ts';
+import type { History, HistoryEntry } from '../../common/history/entry.ts';
 import { printable } from '../../common/terminal/printable.ts';
-import { durationText } from '../../common/terminal/reports.ts';
+import { describeSessions, seconds } from '../../platform/status/history.ts';
 import type { Listing, Row } from '../protocol.ts';
-import { counted } from '../world/gateway.ts';
+import { counted } from '../words.ts';
 
 /** The maximum number of rows that the browser gets. */
 const MOST_ROWS = 200;
@@ -18,13 +18,6 @@ function summaryOf(count: number, what: string): string {
   return `${counted(count, what)} recorded.${more}`;
 }
 
-function sessionsOf({ sessions }: PrimaryChange): readonly string[] {
-  if (sessions === null) return ['not counted'];
-  const { continued, aborted, closed, pending, incomplete } = sessions;
-  const waiting = pending === 0 ? '' : `, ${pending} not moved yet`;
-  return [`${continued} continued, ${aborted} aborted, ${closed} closed${waiting}`, ...incomplete];
-}
-
 /** Lists failovers and switchovers, newest first, so that frequent events do not bury them. */
 export function failoverListing({ events, warnings }: History): Listing {
   const rows = events.flatMap((entry): readonly Row[] => {
@@ -35,8 +28,8 @@ export function failoverListing({ events, warnings }: History): Listing {
       Date.parse(at),
       cell(inShard(entry, `${from ?? 'unknown'} → ${to}`), `epoch ${epoch}`),
       cell(cause, reason),
-      cell(durationMs === undefined ? 'unknown' : durationText(durationMs)),
-      cell(...sessionsOf(change)),
+      cell(durationMs === undefined ? 'unknown' : seconds(durationMs)),
+      cell(describeSessions(sessions)),
     ];
     return [{ cells, isWarning: sessions !== null && sessions.aborted + sessions.closed > 0 }];
   });

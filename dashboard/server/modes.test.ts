@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Listing, Mode } from '../protocol.ts';
+import { assertOnlyForKey } from '../testing/canary.ts';
 import { openFakeInstallation } from '../testing/installation.ts';
 import { assertRefusesEverything } from '../testing/read-only.ts';
 import { Visitor } from '../testing/visitor.ts';
+import { publicPartOf } from './public.ts';
 
 const WAIT_MS = 30_000;
 
@@ -16,7 +18,7 @@ async function visit(context: TestContext, mode: Mode) {
     admin.leave();
     await installation.close();
   });
-  await visitor.heard('parts', ({ shard, parts }) => shard === 1 && parts.length > 0, WAIT_MS);
+  await visitor.heard('status', ({ shard }) => shard === 1, WAIT_MS);
   return { installation, visitor, admin };
 }
 
@@ -30,7 +32,7 @@ test('a read-only dashboard refuses every command on every shard, even from an a
 
 test('a guarded dashboard injects a fault only with the confirmation of its target and namespace', async (context) => {
   const { installation, visitor } = await visit(context, 'guarded');
-  const confirmed = 'Kill mysql-0: pod mysql-0 in namespace shop-shard-1';
+  const confirmed = 'Kill mysql-0 (primary): pod mysql-0 in namespace shop-shard-1';
   const kill = { do: 'kill', part: 'mysql-0', shard: 1 } as const;
   assert.deepEqual(await visitor.propose(kill), [{ ...kill, confirmed }]);
   await visitor.propose({ ...kill, confirmed: 'yes' });
@@ -48,7 +50,11 @@ test("a confirmation lapses when the target's role changes", async (context) => 
   const [kill = assert.fail()] = await visitor.propose({ do: 'story', story: 'master-kill' });
   assert.equal(kill.confirmed, 'Kill redis-0 (master): pod redis-0 in namespace shop');
   installation.setRole('replica');
-  await visitor.heard('parts', ({ parts }) => parts[0]?.role === 'replica', WAIT_MS);
+  await visitor.shows(
+    'no master',
+    ({ parts }) => parts.every(({ role }) => role !== 'master'),
+    WAIT_MS,
+  );
   const [again] = await visitor.propose(kill);
   assert.equal(again?.confirmed, 'Kill redis-0 (replica): pod redis-0 in namespace shop');
   assert.deepEqual(installation.done, []);
@@ -56,7 +62,7 @@ test("a confirmation lapses when the target's role changes", async (context) => 
 
 test('the test load starts at once in a demonstration, and otherwise only on request', async (context) => {
   const firstLoad = async (visitor: Visitor): Promise<string> =>
-    (await visitor.heard('said', ({ text }) => text.startsWith('load'), WAIT_MS)).text;
+    (await visitor.heard('verdict', () => true, WAIT_MS)).problem?.split(':')[0] ?? '';
   assert.equal(await firstLoad((await visit(context, 'demo')).visitor), 'load gentle');
   const { visitor } = await visit(context, 'guarded');
   assert.equal(await visitor.order({ do: 'load', load: 'heavy' }), '');
@@ -83,7 +89,7 @@ test('without the key, no mode has commands, listings, details or test load', as
     context.after(() => installation.close());
     for (const link of [installation.url, `${installation.url}#key=secreT`]) {
       const stranger = await Visitor.at(link);
-      await stranger.heard('parts', ({ shard, parts }) => shard === 1 && parts.length > 0, WAIT_MS);
+      await stranger.heard('status', ({ shard }) => shard === 1, WAIT_MS);
       for (const path of ['sessions', 'events', 'failovers', 'part/web-0'])
         assert.equal((await stranger.request('GET', path)).status, 403, path);
       assert.match(await stranger.order({ do: 'kill', part: 'web-0' }), /needs the key/);
@@ -91,6 +97,32 @@ test('without the key, no mode has commands, listings, details or test load', as
       stranger.leave();
     }
     assert.deepEqual([installation.done, installation.reads], [[], { events: 0, sessions: 0 }]);
+  }
+});
+
+test('in every mode, a canary reaches only viewers with the key', async (context) => {
+  for (const mode of ['demo', 'guarded', 'read-only'] as const) {
+    const installation = await openFakeInstallation(mode);
+    context.after(() => installation.close());
+    await assertOnlyForKey(installation.adminUrl, [
+      /canary_table/,
+      /canary on shop/,
+      /canary in the log/,
+    ]);
+  }
+});
+
+test('no string of any event, and no new field, carries a sentence to a viewer without the key', async (context) => {
+  const { admin } = await visit(context, 'demo');
+  await admin.heard('verdict', () => true, WAIT_MS);
+  for (const event of admin.news) {
+    const poisoned = JSON.stringify(event, (field, value: unknown) => {
+      if (typeof value === 'string') return field === 'kind' ? value : `${value} by canary`;
+      const isRecord = typeof value === 'object' && value !== null && !Array.isArray(value);
+      return isRecord ? { ...value, added: 'canary' } : value;
+    });
+    const visible = publicPartOf(JSON.parse(poisoned) as typeof event);
+    assert.doesNotMatch(JSON.stringify(visible), /canary/);
   }
 });
 

@@ -5,8 +5,9 @@
  *   `on-kubernetes.ts`), and serves events and commands over HTTP (`server.ts`). `proof.ts` runs
  *   the test clients of `proof/live/`. `live.ts` connects these modules.
  * - `server/server.ts` decides who gets what, and `server/public.ts` lists what needs no key.
- * - `protocol.ts` defines the events and commands.
- * - `world/` builds the view model from the events, and `browser/` draws it.
+ * - `server/view.ts` and `server/log.ts` arrange what `holdfast status` and `holdfast events` show.
+ *   The dashboard has no opinion of its own: to change what it says, change `platform/status/`.
+ * - `protocol.ts` defines the events and commands, and `browser/` draws the latest of each kind.
  */
 
 import { LiveBackend, type LiveOptions } from './live.ts';

@@ -1,5 +1,5 @@
 import type { Fault, Load, Order, Scenario } from '../protocol.ts';
-import { FAULTS } from '../world/faults.ts';
+import { FAULTS } from '../words.ts';
 
 const LOADS: Readonly<Record<Load, true>> = { off: true, gentle: true, heavy: true };
 const SCENARIOS: Readonly<Record<Scenario, true>> = {

@@ -56,8 +56,8 @@ export type LoadReport =
   | { readonly kind: 'verdict'; readonly verdict: Verdict; readonly isIdle: boolean }
   /** The API's access control has refused a request, with this HTTP status. */
   | { readonly kind: 'refused'; readonly status: number }
-  /** A violation or error to show in the event log. */
-  | { readonly kind: 'wrong'; readonly text: string; readonly more: string };
+  /** A violation or a failed request. A failed request never displaces a violation. */
+  | { readonly kind: 'violation' | 'failure'; readonly text: string };
 
 /** An nginx that was killed or frozen. */
 export interface EdgeFault {
@@ -104,7 +104,7 @@ const refusalOf = (status: number): string =>
 /** Runs the test clients and their checker in worker threads while the dashboard has viewers. */
 export class Proof {
   readonly #data: LoadData;
-  readonly #onReport: (report: LoadReport) => void;
+  readonly #tell: (news: DashboardEvent) => void;
   readonly #shards: ShardOrder[] = [];
   #thread: Worker | undefined;
   #load: Load;
@@ -113,12 +113,13 @@ export class Proof {
   /** The last nginx that held the virtual IP. */
   #holder: string | null = null;
   #isWanted = false;
+  readonly #problems: { violation?: string; failure?: string } = {};
 
   /** @param load the load until the user selects another */
-  constructor(data: LoadData, load: Load, onReport: (report: LoadReport) => void) {
+  constructor(data: LoadData, load: Load, tell: (news: DashboardEvent) => void) {
     this.#load = load;
     this.#data = data;
-    this.#onReport = onReport;
+    this.#tell = tell;
   }
 
   news(): DashboardEvent {
@@ -194,21 +195,34 @@ export class Proof {
     this.#thread?.postMessage(order, []);
   }
 
+  #take(report: LoadReport): void {
+    switch (report.kind) {
+      case 'traffic':
+        return this.#tell(report);
+      case 'verdict': {
+        const problem = this.#problems.violation ?? this.#problems.failure;
+        return this.#tell({ kind: 'verdict', at: Date.now(), verdict: report.verdict, problem });
+      }
+      case 'refused':
+        if (this.#load === 'off') return;
+        this.choose('off');
+        this.#refusal = refusalOf(report.status);
+        return this.#tell(this.news());
+      case 'violation':
+      case 'failure':
+        this.#problems[report.kind] = report.text;
+    }
+  }
+
   #start(): Worker {
     const thread = new Worker(this.#data.program, { workerData: this.#data });
     for (const order of this.#shards) thread.postMessage(order, []);
     thread.on('message', (report: LoadReport) => {
-      if (report.kind === 'refused') {
-        if (this.#load === 'off') return;
-        this.choose('off');
-        this.#refusal = refusalOf(report.status);
-      }
-      if (this.#isWanted) this.#onReport(report);
+      if (this.#isWanted) this.#take(report);
       else if (report.kind === 'verdict' && report.isIdle) void thread.terminate();
     });
     thread.on('error', ({ message }) => {
-      const text = `The dashboard's test clients failed: ${message}`;
-      this.#onReport({ kind: 'wrong', text, more: 'They are being restarted.' });
+      this.#problems.failure = `They have failed, and were restarted: ${message}`;
     });
     thread.on('exit', () => {
       this.#thread = undefined;

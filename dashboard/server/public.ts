@@ -9,11 +9,14 @@ import type { DashboardEvent } from '../protocol.ts';
 /** The form of a value: a primitive type, a grammar for a string, a list, or an object's fields. */
 type Form = 'number' | 'boolean' | RegExp | readonly [Form] | { readonly [field: string]: Form };
 
+/** A process or a pod. */
 const NAME = /^[a-z]+(-[a-z\d]+){0,2}$/;
 /** A role, a state or another keyword of holdfast. */
-const WORD = /^[a-z]+([ -][a-z]+){0,2}$/;
-/** The virtual IP. */
-const IP = /^[\d.:a-f]+$/;
+const WORD = /^[a-z]+(-[a-z]+){0,2}$/;
+const STATE = /^(not running|(operator paused, )?[a-z-]+(, (refused|waiting))?)$/;
+const CLUSTER = /^((epoch \d+, )?(no primary|primary mysql-\d+)|the operator is not responding)$/;
+const TIME = /^[\d-]+T[\d:.]+Z$/;
+const CHANGE = { from: NAME, to: NAME, cause: WORD, duration: /^[\d.]+ s$/ };
 
 const numbers = (...fields: readonly string[]): Readonly<Record<string, Form>> =>
   Object.fromEntries(fields.map((field) => [field, 'number']));
@@ -21,24 +24,48 @@ const numbers = (...fields: readonly string[]): Readonly<Record<string, Form>> =
 const PUBLIC: Readonly<Partial<Record<DashboardEvent['kind'], Readonly<Record<string, Form>>>>> = {
   hello: { where: WORD, mode: WORD },
   beat: {},
-  shards: { count: 'number' },
-  parts: {
-    parts: [
+  status: {
+    view: {
+      headline: { level: WORD, state: STATE, cluster: CLUSTER, since: TIME },
+      parts: [
+        {
+          name: NAME,
+          pod: NAME,
+          role: WORD,
+          state: WORD,
+          level: WORD,
+          fault: WORD,
+          ...numbers('lagSeconds', 'clients'),
+        },
+      ],
+      virtualIp: {
+        holder: NAME,
+        isBypassed: 'boolean',
+        nodes: [{ name: NAME, priority: 'number', state: WORD }],
+      },
+      lastFailover: CHANGE,
+      shards: [
+        { level: WORD, situation: WORD, primary: NAME, members: [{ name: NAME, role: WORD }] },
+      ],
+    },
+  },
+  log: {
+    entries: [
       {
-        name: NAME,
-        state: WORD,
-        role: /^[a-z ]*$/,
-        ...numbers('lagSeconds', 'missing', 'clients'),
+        at: TIME,
+        process: NAME,
+        code: /^[A-Z_]+$/,
+        isWarning: 'boolean',
+        change: CHANGE,
+        ...numbers('shard', 'times'),
       },
     ],
-    gone: [NAME],
   },
-  operator: { primary: NAME, ...numbers('epoch', 'expectedFailoverSeconds') },
-  'virtual-ip': {
-    virtualIp: {
-      address: IP,
-      holder: NAME,
-      nodes: [{ name: NAME, priority: 'number', state: WORD }],
+  gateway: {
+    gateway: {
+      processes: [{ name: NAME, connections: 'number' }],
+      waiting: 'number',
+      counts: numbers('held', 'resume', 'replay', 'committed', 'abort', 'close'),
     },
   },
   fault: { part: NAME, fault: WORD },

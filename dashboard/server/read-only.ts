@@ -11,7 +11,7 @@ const refuse = (): Promise<never> => Promise.reject(new Error(READ_ONLY));
  * later is not passed through unnoticed.
  */
 export function readOnly(platform: Platform): Platform {
-  const { where, look, parts, virtualIp, operator, gateway, backup, migration, details } = platform;
-  const reads = { where, look, parts, virtualIp, operator, gateway, backup, migration, details };
+  const { where, observe, events, gateway, details } = platform;
+  const reads = { where, observe, events, gateway, details };
   return { ...reads, faults: [], hint: '', strike: refuse, bringBack: refuse };
 }

@@ -75,9 +75,11 @@ export function readRecording(path: string): readonly DashboardEvent[] {
   const lines = textOf(path)
     .split('\n')
     .filter((line) => line.startsWith('{"type":"news"'));
-  if (lines.length > 0) return lines.map((line) => (JSON.parse(line) as RecordingLine).news);
+  const news = lines.map((line) => (JSON.parse(line) as RecordingLine).news);
+  if (news.some(({ kind }) => kind === 'status')) return news;
   throw new Problem(
-    `${path} contains no drill recording. Use a history file that a drill of 0.2.0 or later wrote.`,
+    `${path} contains no recording that this release can replay. Run the drill again, or replay ` +
+      'the file with the release that wrote it.',
   );
 }
 

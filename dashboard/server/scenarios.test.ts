@@ -31,7 +31,7 @@ test('a fault scenario selects the processes to kill or freeze by their current 
 test('the random ("surprise") scenario picks a running component, and a fault that can be injected into that component', () => {
   const frozen = [{ part: 'redis-0', fault: 'freeze' }];
   assert.deepEqual(
-    faultsOf('surprise', [part('web-0', '', 'dead'), part('redis-0')], 0.99),
+    faultsOf('surprise', [part('web-0', null, 'backing-off'), part('redis-0')], 0.99),
     frozen,
   );
   const last = { faults: ['kill', 'freeze', 'cut'], random: () => 0.99 } as const;
@@ -61,7 +61,7 @@ test('the nginx that holds the virtual IP is paused only if another nginx can ta
     });
   assert.deepEqual(pause('nginx-1'), [{ part: 'nginx-1', fault: 'pause' }]);
   assert.match(String(pause(null)), /^No nginx holds/);
-  const alone = [part('nginx-0', '', 'frozen'), part('nginx-1')];
+  const alone = [part('nginx-0', null, 'unresponsive'), part('nginx-1')];
   assert.match(String(pause('nginx-1', alone)), /Resume the paused one first/);
   assert.match(String(faultsOf('edge-pause')), /^There is no virtual IP/);
 });

@@ -1,4 +1,11 @@
-import { canBeCut, type Fault, type Part, type Scenario, type VirtualIp } from '../protocol.ts';
+import {
+  canBeCut,
+  isRunning,
+  type Fault,
+  type Part,
+  type Scenario,
+  type VirtualIp,
+} from '../protocol.ts';
 
 /** A fault to inject into a component. */
 export interface Action {
@@ -24,7 +31,7 @@ export function actionsOf(
   parts: readonly Part[],
   { faults, random, virtualIp = null }: Circumstances,
 ): readonly Action[] | string {
-  const up = parts.filter(({ state }) => state === 'up');
+  const up = parts.filter(isRunning);
   const nameOf = (role: string): string | undefined => up.find((part) => part.role === role)?.name;
   const primary = nameOf('primary');
   const master = nameOf('master');

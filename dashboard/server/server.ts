@@ -37,7 +37,7 @@ export async function serveDashboard(
   backend: Backend,
   key: string = randomBytes(24).toString('base64url'),
 ): Promise<ServedDashboard> {
-  const files = servedFiles(backend.mode);
+  const files = servedFiles();
   const server = createServer((request, response) => {
     const hasKey = hasKeyIn(request.headers, key);
     respond({ request, response, files, backend, hasKey }).catch((error: unknown) => {

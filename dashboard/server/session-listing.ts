@@ -1,7 +1,7 @@
 import { printable } from '../../common/terminal/printable.ts';
 import type { SessionsView, SessionView } from '../../platform/sessions/view.ts';
 import type { Listing, Row } from '../protocol.ts';
-import { counted } from '../world/gateway.ts';
+import { counted } from '../words.ts';
 
 /** The maximum number of rows that the browser gets. The most important sessions come first. */
 const MOST_ROWS = 200;

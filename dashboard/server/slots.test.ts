@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Pod, WorkloadObject } from '../../platform/kubernetes/objects.ts';
-import { namedAsParts } from './keepalived-pods.ts';
+import { MYSQL_ONLY, observed } from '../testing/status.ts';
 import { PodSlots, Slots } from './slots.ts';
+import { viewOf } from './view.ts';
 
 const pod = (name: string, nodeName: string, isEnding = false) =>
   ({
@@ -85,7 +86,11 @@ test("the dashboard's virtual IP status shows names such as nginx-1 instead of p
     { name: 'edge-b', node: 'node1', priority: 200, state: 'master' },
     { name: 'node3', node: 'node3', priority: 100, state: 'fault' },
   ] as const;
-  assert.deepEqual(namedAsParts({ address: '198.51.100.200', holder: 'edge-b', nodes }, slots), {
+  const virtualIp = { address: '198.51.100.200', holder: 'edge-b', nodes };
+  const { status } = observed(MYSQL_ONLY, { status: { virtualIp } });
+  const cards = slots.map(({ name, pod }) => ({ name, row: pod?.metadata.name }));
+  assert.deepEqual(viewOf({ status, cards }).virtualIp, {
+    isBypassed: false,
     address: '198.51.100.200',
     holder: 'nginx-1',
     nodes: [{ name: 'nginx-1', priority: 200, state: 'master' }],

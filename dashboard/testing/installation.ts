@@ -3,7 +3,8 @@ import type { History } from '../../common/history/entry.ts';
 import type { SessionView } from '../../platform/sessions/view.ts';
 import type { Mode } from '../protocol.ts';
 import { openDashboard } from '../server/open.ts';
-import type { Platform, Seen } from '../server/platform.ts';
+import type { Observed, Platform } from '../server/platform.ts';
+import { MYSQL_ONLY, observed, shardsOf } from './status.ts';
 
 /** The real dashboard server, on two synthetic shards that only record what is done to them. */
 export interface FakeInstallation {
@@ -28,7 +29,7 @@ const SESSION: SessionView = {
   id: 7,
   port: 'write',
   client: '192.0.2.7:50112',
-  user: 'shop',
+  user: 'canary',
   database: 'shop',
   member: 'mysql-0',
   thread: 41,
@@ -44,48 +45,42 @@ const SESSION: SessionView = {
 
 const AT = '2026-01-01T00:00:00Z';
 const EVENT = { at: AT, layer: 'mysql', process: 'mysql-0' } as const;
-const CHANGE = { from: 'mysql-1', to: 'mysql-0', epoch: 2, cause: 'crashed', reason: 'refused' };
+const CHANGE = { from: 'mysql-1', to: 'mysql-0', epoch: 2, cause: 'crashed', reason: 'canary' };
 const HISTORY: History = {
   events: [
     { ...EVENT, code: 'FAILOVER', text: '', failover: { ...CHANGE, sessions: null } },
-    ...Array.from({ length: 5000 }, () => ({ ...EVENT, code: 'BLOCKED', text: 'by 192.0.2.7' })),
+    ...Array.from({ length: 5000 }, () => ({ ...EVENT, code: 'BLOCKED', text: 'by canary' })),
   ],
-  warnings: [],
+  warnings: ['canary'],
 };
 
-const platformIn = (done: string[], namespace: string, parts: () => readonly Seen[]): Platform => ({
+const platformIn = (done: string[], namespace: string, poll: () => Observed): Platform => ({
   where: 'kubernetes',
   faults: ['kill', 'freeze'],
-  hint: '',
-  look: () => Promise.resolve({ ended: [], said: [] }),
-  parts,
-  virtualIp: () => null,
-  operator: () => Promise.resolve(null),
-  gateway: () => Promise.resolve(null),
-  backup: () => Promise.resolve(null),
-  migration: () => Promise.resolve(undefined),
-  strike: async (part, fault) => {
-    done.push(`${namespace} ${fault} ${part}`);
-    return Date.now();
-  },
+  hint: 'canary',
+  observe: () => Promise.resolve(poll()),
+  events: () => Promise.resolve(HISTORY),
+  gateway: () => Promise.resolve({ address: 'canary', readAddress: 'canary', processes: [] }),
+  strike: async (part, fault) => void done.push(`${namespace} ${fault} ${part}`),
   bringBack: async (part) => void done.push(`${namespace} back ${part}`),
   placeOf: (part) => `pod ${part} in namespace ${namespace}`,
-  details: () => Promise.resolve({ facts: [['pod', 'a']], log: ['closed 192.0.2.7'] }),
+  details: () => Promise.resolve({ facts: [['pod', 'a']], log: ['a canary in the log'] }),
 });
+
+/** A long message of the operator. */
+const REASON = `session 7 holds a lock on ${'canary_table, '.repeat(150)}and more`;
 
 export async function openFakeInstallation(mode: Mode): Promise<FakeInstallation> {
   const done: string[] = [];
   const reads = { events: 0, sessions: 0 };
   let role = 'master';
-  const seen = (name: string, kind: Seen['kind']): Seen => ({
-    name,
-    kind,
-    process: 'runs',
-    isCut: false,
-    role: kind === 'redis' ? role : null,
-    clients: null,
-  });
-  const own = [seen('mysql-0', 'mysql'), seen('operator', 'operator')];
+  const first = (): Observed =>
+    observed(
+      { ...MYSQL_ONLY, nginx: 1, web: 1, redis: 1 },
+      { rows: { 'redis-0': { role } }, reason: REASON, status: { shards: shardsOf(2) } },
+    );
+  const second = (): Observed =>
+    observed(MYSQL_ONLY, { rows: { 'mysql-2': { problem: 'has a damaged canary' } } });
   const program = join(import.meta.dirname, 'idle-thread.ts');
   const access = { operatorPort: 0, sqlPorts: {}, sqlPassword: '' };
   const load = { ...access, program, urls: ['unused'], token: '', patience: 1, directory: '' };
@@ -93,17 +88,8 @@ export async function openFakeInstallation(mode: Mode): Promise<FakeInstallation
     ...(mode === 'read-only' ? { mode } : { mode, load }),
     port: 0,
     key: 'secret',
-    platformFor: () =>
-      platformIn(done, 'shop', () => [
-        ...own,
-        seen('nginx-0', 'nginx'),
-        seen('web-0', 'web'),
-        seen('redis-0', 'redis'),
-      ]),
-    source: {
-      count: () => Promise.resolve(2),
-      open: () => Promise.resolve({ platform: platformIn(done, 'shop-shard-1', () => own) }),
-    },
+    platformFor: () => platformIn(done, 'shop', first),
+    openShard: () => Promise.resolve({ platform: platformIn(done, 'shop-shard-1', second) }),
     records: {
       events: async () => {
         reads.events += 1;

@@ -1,10 +1,8 @@
-import type { Part, State } from '../protocol.ts';
+import type { Part } from '../protocol.ts';
 
-export const part = (name: string, role = '', state: State = 'up'): Part => ({
+export const part = (name: string, role: string | null = null, state = 'running'): Part => ({
   name,
   role,
   state,
-  lagSeconds: null,
-  missing: null,
-  clients: null,
+  level: state === 'running' ? 'healthy' : 'critical',
 });

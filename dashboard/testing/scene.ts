@@ -1,8 +1,9 @@
-import type { GatewayView, Moment, DashboardEvent, Order, Part, VirtualIp } from '../protocol.ts';
+import type { VirtualIpView } from '../../servers/keepalived/status.ts';
+import type { GatewayView, Moment, DashboardEvent, Order } from '../protocol.ts';
 import { Recording } from '../server/recording.ts';
 import { serveDashboard } from '../server/server.ts';
-
-export type Counts = Readonly<Record<'nginx' | 'web' | 'redis' | 'sentinel' | 'gateway', number>>;
+import { viewOf } from '../server/view.ts';
+import { observed, type Changes, type Counts } from './status.ts';
 
 /** The real dashboard, driven by synthetic events instead of a running stack. */
 export interface Scene {
@@ -10,32 +11,13 @@ export interface Scene {
   /** The commands that the browser has sent. */
   readonly orders: readonly Order[];
   readonly tell: (news: DashboardEvent) => void;
-  /** Changes the numbers of processes. All of them are up afterward. */
-  readonly scale: (counts: Counts) => void;
-  /** Increases the number of shards. All shards other than shard 0 are reported as healthy. */
-  readonly addShards: (count: number) => void;
+  /** Shows the status of a shard. Default: shard 0. */
+  readonly show: (counts: Counts, changes?: Changes, shard?: number) => void;
   readonly close: () => void;
 }
 
-const ROLES: Readonly<Record<string, readonly [first: string, other: string]>> = {
-  mysql: ['primary', 'replica'],
-  redis: ['master', 'replica'],
-};
-
-const partsOf = (counts: Counts): readonly Part[] =>
-  Object.entries({ ...counts, mysql: 3, operator: 1 }).flatMap(([kind, count]) =>
-    Array.from({ length: count }, (_, index) => ({
-      name: kind === 'operator' ? kind : `${kind}-${index}`,
-      state: 'up',
-      role: ROLES[kind]?.[index === 0 ? 0 : 1] ?? '',
-      lagSeconds: kind === 'mysql' ? 0.012 : null,
-      missing: null,
-      clients: kind === 'nginx' ? 48 : null,
-    })),
-  );
-
 /** Builds a virtual IP status for `count` nginx processes, with a maximum-length address. */
-export const virtualIpAt = (holder: number, count: number): VirtualIp => ({
+export const virtualIpAt = (holder: number, count: number): VirtualIpView => ({
   address: '198.151.100.200',
   holder: `nginx-${holder}`,
   nodes: Array.from({ length: count }, (_, index) => ({
@@ -49,9 +31,10 @@ export const virtualIpAt = (holder: number, count: number): VirtualIp => ({
 const busyGateway = (count: number): GatewayView => ({
   address: 'gateway.holdfast-production.svc:3306',
   readAddress: 'gateway.holdfast-production.svc:3307',
-  connections: Object.fromEntries(
-    Array.from({ length: count }, (_, index) => [`gateway-${index}`, 2000]),
-  ),
+  processes: Array.from({ length: count }, (_, index) => ({
+    name: `gateway-${index}`,
+    connections: 2000,
+  })),
   waiting: 1234,
   counts: {
     held: 123_456,
@@ -62,8 +45,6 @@ const busyGateway = (count: number): GatewayView => ({
     close: 12,
   },
 });
-
-const REASON = 'mysql-0 is the primary, and both replicas acknowledge its writes';
 
 const MOMENT: Moment = { reads: 2, writes: 1, held: 0, slowestRead: 3, slowestWrite: 12 };
 
@@ -84,15 +65,7 @@ export async function openScene(): Promise<Scene> {
   const recording = new Recording();
   const orders: Order[] = [];
   const tell = (news: DashboardEvent): void => recording.add(news);
-  tell({
-    kind: 'hello',
-    at: Date.now(),
-    where: 'machine',
-    faults: ['kill', 'freeze'],
-    hint: '',
-    log: [],
-  });
-  tell({ kind: 'operator', at: Date.now(), epoch: 1, primary: 'mysql-0', reason: REASON });
+  tell({ kind: 'hello', at: Date.now(), where: 'machine' });
   tell({ kind: 'verdict', at: Date.now(), verdict: { ...VERDICT, comparedAt: Date.now() } });
   const moments = Array.from({ length: 60 }, () => MOMENT);
   const traffic = setInterval(() => tell({ kind: 'traffic', at: Date.now() - 300, moments }), 250);
@@ -100,35 +73,19 @@ export async function openScene(): Promise<Scene> {
     ...recording.world,
     obey: (order) => Promise.resolve(void orders.push(order)),
   });
-  let names: readonly string[] = [];
-  const scale = (counts: Counts): void => {
-    const before = names;
-    const parts = partsOf(counts);
-    names = parts.map(({ name }) => name);
+  const show: Scene['show'] = (counts, changes, shard = 0) => {
+    const [at, view] = [Date.now(), viewOf(observed(counts, changes))];
+    tell({ kind: 'status', at, shard, view, faults: ['kill', 'freeze'] });
+    if (shard > 0) return;
     tell({
-      kind: 'parts',
-      at: Date.now(),
-      parts,
-      gone: before.filter((one) => !names.includes(one)),
+      kind: 'gateway',
+      at,
+      gateway: counts.gateway === 0 ? null : busyGateway(counts.gateway),
     });
-    const gateway = counts.gateway === 0 ? null : busyGateway(counts.gateway);
-    tell({ kind: 'gateway', at: Date.now(), gateway });
   };
-  const addShards = (count: number): void => shardEvents(count).forEach(tell);
   const close = (): void => {
     clearInterval(traffic);
     served.close();
   };
-  return { url: served.link, orders, tell, scale, addShards, close };
-}
-
-function* shardEvents(count: number): Generator<DashboardEvent> {
-  const at = Date.now();
-  const none = { nginx: 0, web: 0, redis: 0, sentinel: 0, gateway: 0 };
-  yield { kind: 'shards', at, count };
-  for (let shard = 1; shard < count; shard += 1) {
-    yield { kind: 'faults', at, shard, faults: ['kill', 'freeze'], hint: '' };
-    yield { kind: 'parts', at, shard, parts: partsOf(none) };
-    yield { kind: 'operator', at, shard, epoch: 1, primary: 'mysql-0', reason: REASON };
-  }
+  return { url: served.link, orders, tell, show, close };
 }

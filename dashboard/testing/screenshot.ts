@@ -7,7 +7,7 @@ import { openBrowser } from './browser.ts';
 /** `npm run screenshot` captures the dashboard during a failover for the README. */
 const FILE = join(import.meta.dirname, '../../docs/dashboard.png');
 /** How long traffic must run to fill the timeline. */
-const BEFORE_MS = 22_000;
+const BEFORE_MS = 36_000;
 
 /**
  * Keeps querying through the gateway, so that the screenshot shows statements waiting during the
@@ -30,7 +30,8 @@ try {
   await page.goto(stack.dashboardLink);
   await page.waitForTimeout(BEFORE_MS);
   await page.click('[data-scenario=primary-kill]');
-  await page.waitForSelector('#steps li.done:nth-child(3)');
+  await page.waitForSelector('#log [data-code=FAILOVER]');
+  await page.waitForTimeout(1200);
   await page.screenshot({ path: FILE, fullPage: true });
   process.stdout.write(`${FILE}\n`);
 } finally {

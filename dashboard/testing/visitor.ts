@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { DashboardEvent, FaultOrder, Order } from '../protocol.ts';
+import { waitFor } from '../../harness/wait.ts';
+import type { DashboardEvent, FaultOrder, Order, View } from '../protocol.ts';
 
 /** A headless dashboard client that receives events and sends commands like a browser. */
 export class Visitor {
@@ -82,6 +83,18 @@ export class Visitor {
     throw new Error(
       `The dashboard did not send the expected message within ${timeoutMs} ms (${kind}).`,
     );
+  }
+
+  /** Waits until the latest status of shard 0 meets a condition. */
+  async shows(what: string, is: (view: View) => boolean, timeoutMs: number): Promise<View> {
+    let view: View | undefined;
+    const isShown = (): boolean => {
+      const last = this.news.findLast(({ kind, shard }) => kind === 'status' && shard === 0);
+      view = last?.kind === 'status' ? last.view : undefined;
+      return view !== undefined && is(view);
+    };
+    await waitFor(what, isShown, { timeoutMs, why: () => JSON.stringify(view) });
+    return view as View;
   }
 
   async #listen(response: Response): Promise<void> {

@@ -1,4 +1,3 @@
-import type { BackupView } from '../../backup/status.ts';
 import {
   hasBuiltInRepository,
   LABELS,
@@ -23,14 +22,11 @@ import type { StatusView } from '../status/view.ts';
 import { attach } from './attach.ts';
 import { kubernetesHistory, storedHistory } from './history.ts';
 import {
-  BACKUP_CONTAINER,
-  backupArgv,
   CHECK_STATUS,
   hasBackups,
   leaderIn,
   podsIn,
   primaryIn,
-  queryOperator,
   sendToOperator,
 } from './in-pods.ts';
 import { loginStore, recordStore } from './installation/stores.ts';
@@ -38,11 +34,16 @@ import { logs } from './logs.ts';
 import { memberStateIn, oomProblemOf, readMemberState } from './member-state.ts';
 import { componentOf, podsOf, stateOf, type Pod } from './objects.ts';
 import { placementWarnings } from './placement.ts';
+import { EXEC_PROBES, STATUS_TIMEOUT, type Probes } from './probes.ts';
 import { READ_INFO, withRedisInfo } from './redis-status.ts';
 import { shardViews, shardsIn } from './shards.ts';
 import { observeVirtualIp } from './virtual-ip.ts';
 
-const STATUS_TIMEOUT = { timeoutMs: 20_000 } as const;
+/** A namespace, and the way into its pods. */
+interface Source {
+  readonly kube: Kube;
+  readonly probes: Probes;
+}
 
 /** The kind and the default role that the status table shows for the pods of each workload. */
 const SHOWN = {
@@ -63,9 +64,9 @@ const isWorkload = (name: string): name is keyof typeof SHOWN => Object.hasOwn(S
 export function kubernetesStack(namespace: string): RunningStack {
   const kube = new Kube(namespace);
   return {
-    status: () => statusOfAll(kube),
+    status: () => kubernetesStatus(kube, EXEC_PROBES),
     events: (query) => kubernetesHistory(kube, query),
-    migration: async () => migrationStatus(kube, await podsIn(kube)),
+    migration: async () => migrationStatus({ kube, probes: EXEC_PROBES }, await podsIn(kube)),
     sessions: async (shard) => (await import('./sessions.ts')).kubernetesSessions(kube, shard),
     sendToOperator: (order) => sendToOperator(kube, order),
     logs: (name, options) => logs(kube, name, options),
@@ -104,19 +105,6 @@ async function mysql(kube: Kube, options: readonly string[]): Promise<number> {
 }
 
 /**
- * The status of the backup process: undefined if backups are not configured, and null if it does
- * not respond.
- */
-async function backupStatus(
-  kube: Kube,
-  pods: readonly Pod[],
-): Promise<BackupView | null | undefined> {
-  if (!hasBackups(pods)) return undefined;
-  const output = kube.exec(BACKUP_CONTAINER, backupArgv('status', {}), STATUS_TIMEOUT);
-  return JSON.parse(await output.catch(() => 'null')) as BackupView | null;
-}
-
-/**
  * Builds a bash script that sends an HTTP GET. It avoids Node.js, because a second Node.js process
  * would count against the container's memory limit.
  */
@@ -131,7 +119,7 @@ const httpGet = (
  * for a failure.
  */
 async function outputs(
-  kube: Kube,
+  { kube, probes }: Source,
   pods: readonly Pod[],
   container: 'mysql' | 'redis' | 'sentinel' | 'gateway' | 'maintenance',
   script: string,
@@ -140,22 +128,25 @@ async function outputs(
   return new Map(
     await Promise.all(
       own.map(async ({ metadata: { name } }) => {
-        const read = kube.exec({ pod: name, container }, script, STATUS_TIMEOUT);
+        const read = probes.script(kube, { pod: name, container }, script);
         return [name, (await read.catch(() => '')).trim()] as const;
       }),
     ),
   );
 }
 
-async function migrationStatus(kube: Kube, pods: readonly Pod[]): Promise<StatusView['migration']> {
+async function migrationStatus(
+  source: Source,
+  pods: readonly Pod[],
+): Promise<StatusView['migration']> {
   const own = podsOf(pods, WORKLOADS.maintenance);
   const script = httpGet(PORTS.maintenance, '/status');
-  const [response] = (await outputs(kube, own, WORKLOADS.maintenance, script)).values();
+  const [response] = (await outputs(source, own, WORKLOADS.maintenance, script)).values();
   const body = response?.split('\r\n\r\n')[1];
   if (body !== undefined) return (JSON.parse(body) as Pick<StatusView, 'migration'>).migration;
   // The maintenance pod did not respond, so read the migration's Secret to find out whether a
   // migration exists. Ignore errors, because the user may lack permission to read Secrets.
-  const logins = await loginStore(kube)
+  const logins = await loginStore(source.kube)
     .read()
     .catch(() => undefined);
   return logins?.value.assignment === undefined ? undefined : null;
@@ -167,7 +158,9 @@ async function zonesIn(kube: Kube): Promise<ReadonlyMap<string, string>> {
   return new Map(nodes.map(({ metadata: { name, labels } }) => [name, labels?.[ZONE_LABEL] ?? '']));
 }
 
-async function statusOfAll(kube: Kube): Promise<StatusView> {
+/** The status of the installation in a namespace. @throws NotRunningError if there is none */
+export async function kubernetesStatus(kube: Kube, probes: Probes): Promise<StatusView> {
+  const source = { kube, probes };
   const pods = await podsIn(kube);
   const further = furtherShards(shardsIn(pods)).map((shard) =>
     kube.in(shardNamespace(kube.namespace, shard)),
@@ -178,12 +171,12 @@ async function statusOfAll(kube: Kube): Promise<StatusView> {
     recordStore(kube)
       .read()
       .catch(() => undefined),
-    outputs(kube, pods, WORKLOADS.gateway, httpGet(PORTS.gatewayMetrics, '/metrics')),
-    migrationStatus(kube, pods),
-    status(kube, pods),
+    outputs(source, pods, WORKLOADS.gateway, httpGet(PORTS.gatewayMetrics, '/metrics')),
+    migrationStatus(source, pods),
+    status(source, pods),
     ...further.map((own) =>
       podsIn(own)
-        .then((its) => status(own, its))
+        .then((its) => status({ kube: own, probes }, its))
         .catch((error: Error) => error),
     ),
   ]);
@@ -198,20 +191,18 @@ async function statusOfAll(kube: Kube): Promise<StatusView> {
   return { ...view, shards: await shardViews(kube, [first, ...others]) };
 }
 
-async function status(kube: Kube, pods: readonly Pod[]): Promise<StatusView> {
+async function status(source: Source, pods: readonly Pod[]): Promise<StatusView> {
+  const { kube, probes } = source;
   // The status omits earlier events on an error, because the user may not read ConfigMaps.
   const history = storedHistory(kube).catch(() => undefined);
   const [members, redis, sentinels, zones, backup, operator, leader, virtualIp] = await Promise.all(
     [
-      outputs(kube, pods, WORKLOADS.mysql, readMemberState()),
-      outputs(kube, pods, WORKLOADS.redis, READ_INFO.redis),
-      outputs(kube, pods, WORKLOADS.sentinel, READ_INFO.sentinel),
+      outputs(source, pods, WORKLOADS.mysql, readMemberState()),
+      outputs(source, pods, WORKLOADS.redis, READ_INFO.redis),
+      outputs(source, pods, WORKLOADS.sentinel, READ_INFO.sentinel),
       zonesIn(kube),
-      backupStatus(kube, pods),
-      queryOperator<OperatorView>(kube, {
-        path: '/status',
-        timeoutMs: STATUS_TIMEOUT.timeoutMs,
-      }).catch(() => null),
+      hasBackups(pods) ? probes.backup(kube).catch(() => null) : undefined,
+      probes.operator(kube).catch(() => null),
       leaderIn(kube),
       // The status omits the virtual IP on an error, because the user may lack access to keepalived's
       // namespace.

@@ -1,15 +1,8 @@
 import type { SpaceWarning } from '../../backup/status.ts';
 import { describeProgress } from '../../common/health/member-progress.ts';
 import type { TableRow } from './process.ts';
-import type { StatusView } from './view.ts';
-
-/** A reason why an installation is not healthy. */
-export interface HealthProblem {
-  /** The process or pod, or else `mysql`, `operator`, `backup`, `virtual IP` or `shard N`. */
-  readonly subject: string;
-  /** The problem as a sentence that begins with its subject, without the final period. */
-  readonly text: string;
-}
+import { shortages } from './shortages.ts';
+import type { HealthProblem, StatusView } from './view.ts';
 
 /** Describes a process that does not work fully; undefined if it does. */
 export function processProblem(row: TableRow): string | undefined {
@@ -70,5 +63,6 @@ export function healthProblems(status: StatusView): readonly HealthProblem[] {
       ] as const;
     }),
   ];
-  return all.flatMap(([subject, text]) => (text === undefined ? [] : [{ subject, text }]));
+  const own = all.flatMap(([subject, text]) => (text === undefined ? [] : [{ subject, text }]));
+  return [...own, ...shortages(status)];
 }

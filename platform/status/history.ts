@@ -39,9 +39,10 @@ function localTime(iso: string): string {
   return shifted.toISOString().slice(0, 19).replace('T', ' ');
 }
 
-const seconds = (ms = 0): string => `${(ms / 1000).toFixed(2)} s`;
+/** Formats the duration of a change of the primary. */
+export const seconds = (ms = 0): string => `${(ms / 1000).toFixed(2)} s`;
 
-function describeSessions(sessions: SessionCounts | null): string {
+export function describeSessions(sessions: SessionCounts | null): string {
   if (sessions === null) return 'not counted';
   const { continued, aborted, closed, pending, incomplete } = sessions;
   return (

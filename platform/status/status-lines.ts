@@ -1,28 +1,18 @@
 import { styleText } from 'node:util';
-import {
-  count,
-  abbreviateGtidSet,
-  parseGtidSet,
-  subtract,
-  union,
-  type GtidSet,
-} from '../../common/gtid/set.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
 import { describeOperation } from '../../maintenance/record.ts';
 import { describeMigration } from '../../migrate/describe.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
-import {
-  BACKUP_CUT_OFF,
-  healthProblems,
-  processProblem,
-  backupWarningsOf,
-  SAME_SITE_NOTE,
-} from './health.ts';
+import { headlineOf } from './headline.ts';
+import { BACKUP_CUT_OFF, processProblem, backupWarningsOf, SAME_SITE_NOTE } from './health.ts';
 import { heldEventsWarnings } from './held-events.ts';
 import { lastFailoverLines } from './history.ts';
 import { keylessWarnings } from './keyless-warnings.ts';
+import { memberFacts } from './member-facts.ts';
+import { colored, note, type Note } from './note.ts';
 import type { TableRow } from './process.ts';
 import { shardLines } from './shard-lines.ts';
+import { shortages } from './shortages.ts';
 import { processLines } from './table.ts';
 import type { StackStatus, StatusView } from './view.ts';
 import { virtualIpLine } from './virtual-ip-line.ts';
@@ -41,31 +31,10 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
   const { operator, processes } = status;
   const members = operator === null || shown.members === 'hidden' ? [] : memberLines(operator);
   const events = shown.events === 0 ? [] : status.events.slice(-shown.events).map(eventLine);
+  const [facts = [], ...troubles] = statusNotes(status).map((notes) => notes.map(colored));
   const paragraphs = [
-    [
-      headLine(status),
-      ...healthLines(status),
-      ...lastFailoverLines(status.lastFailover),
-      ...durabilityLines(operator),
-      ...(operator?.members ?? []).flatMap(syncLines),
-      ...comparisonLines(operator),
-      ...backupLines(status),
-      ...(status.builtInBackups ? [SAME_SITE_NOTE] : []),
-      ...flowLines(status),
-      ...migrationLines(status.migration),
-      ...(status.operation ? printableLines(describeOperation(status.operation)).split('\n') : []),
-      ...(status.virtualIp === undefined ? [] : [virtualIpLine(status.virtualIp)]),
-    ],
-    [
-      ...problemsOf(processes),
-      ...(status.backup?.reachesMysql === false ? [BACKUP_CUT_OFF] : []),
-    ].map((line) => styleText('red', line)),
-    [
-      ...(status.warnings ?? []),
-      ...volumeWarnings(operator, status.shards),
-      ...keylessWarnings(operator, status.shards),
-      ...heldEventsWarnings(operator, status.shards),
-    ].map(({ reason, remedy }) => styleText('yellow', `Warning: ${reason} ${remedy}`)),
+    [...headLines(status), ...facts],
+    ...troubles,
     processLines(processes, operator),
     members,
     shardLines(status.shards),
@@ -76,6 +45,36 @@ export function statusLines(status: StatusView, shown: Shown): readonly string[]
   return paragraphs.flatMap((lines, index) =>
     index === 0 || lines.length === 0 ? lines : ['', ...lines],
   );
+}
+
+/** What the status says between its headline and its table, in paragraphs. */
+export function statusNotes(status: StatusView): readonly (readonly Note[])[] {
+  const { operator, processes } = status;
+  return [
+    [
+      ...lastFailoverLines(status.lastFailover),
+      ...durabilityLines(operator),
+      ...(operator?.members ?? []).flatMap(syncLines),
+      ...comparisonLines(operator),
+      ...backupLines(status),
+      ...(status.builtInBackups ? [SAME_SITE_NOTE] : []),
+      ...flowLines(status),
+      ...migrationNotes(status.migration),
+      ...(status.operation ? printableLines(describeOperation(status.operation)).split('\n') : []),
+      ...(status.virtualIp === undefined ? [] : [virtualIpLine(status.virtualIp)]),
+    ],
+    [
+      ...problemsOf(processes),
+      ...shortages(status).map(({ text }) => text),
+      ...(status.backup?.reachesMysql === false ? [BACKUP_CUT_OFF] : []),
+    ].map((line) => note('red', line)),
+    [
+      ...(status.warnings ?? []),
+      ...volumeWarnings(operator, status.shards),
+      ...keylessWarnings(operator, status.shards),
+      ...heldEventsWarnings(operator, status.shards),
+    ].map(({ reason, remedy }) => note('yellow', `Warning: ${reason} ${remedy}`)),
+  ];
 }
 
 /** One line for each failing process, with the cause and the fix, or with a slow member's progress. */
@@ -90,50 +89,27 @@ function addressOf({ url, namespace = '', databaseOnly, gateway }: StatusView): 
   return gateway === undefined ? 'database only' : `mysql://${gateway.host}:${gateway.port}`;
 }
 
-function headLine(status: StatusView): string {
-  const { startedAt, stopping, readySeconds, operator } = status;
-  const state =
+const COLORS = {
+  healthy: undefined,
+  degraded: 'yellow',
+  unknown: 'yellow',
+  critical: 'red',
+} as const;
+
+function headLines(status: StatusView): readonly string[] {
+  const { startedAt, stopping, readySeconds } = status;
+  const { level, state, cluster, since, detail } = headlineOf(status);
+  const uptime =
     stopping === true
       ? styleText('red', 'stopping')
       : readySeconds === null
         ? styleText('bold', 'starting')
         : styleText('green', `up ${duration(Date.now() - Date.parse(startedAt))}`);
-  return `${styleText('bold', addressOf(status))}  ${state}  ${clusterText(operator)}`;
-}
-
-function clusterText(operator: OperatorView | null): string {
-  if (operator === null) return 'the operator is not responding';
-  const { epoch, primary } = operator;
-  const who = primary === null ? 'no primary' : `primary ${primary}`;
-  return epoch === null ? who : `epoch ${epoch}, ${who}`;
-}
-
-/** The operator's decision. It is shown as `healthy` only if the other layers are healthy too. */
-function healthLines(status: StatusView): readonly string[] {
-  const { operator } = status;
-  const subjects = new Set(healthProblems(status).map(({ subject }) => subject));
-  const situation = operator?.decision?.situation ?? operator?.situation;
-  if (subjects.size === 0 || situation !== 'healthy' || operator?.paused === true)
-    return decisionLines(operator);
-  return [
-    styleText('yellow', `degraded: check ${[...subjects].join(', ')}. MySQL replicates normally`),
-  ];
-}
-
-/** The operator's last decision with its reason. */
-function decisionLines(operator: OperatorView | null): readonly string[] {
-  const decision = operator?.decision ?? undefined;
-  if (operator === null || decision === undefined) return [];
-  const { situation = operator.situation, kind, reason = '', remedy, at } = decision;
-  const what = [
-    ...(operator.paused ? ['operator paused'] : []),
-    situation,
-    ...(kind === 'refuse' ? ['refused'] : kind === 'wait' ? ['waiting'] : []),
-  ].join(', ');
-  const since = at === undefined ? '' : ` since ${timeOfDay(at)}`;
-  const text = `${what}${since}: ${reason}${remedy === undefined ? '' : `. ${remedy}`}`;
-  const isBad = kind === 'refuse' || situation === 'blocked' || operator.primary === null;
-  return [isBad ? styleText('red', text) : text];
+  const first = `${styleText('bold', addressOf(status))}  ${uptime}  ${cluster}`;
+  if (detail === undefined) return [first];
+  const text = `${state}${since === undefined ? '' : ` since ${timeOfDay(since)}`}: ${detail}`;
+  const color = COLORS[level];
+  return [first, color === undefined ? text : styleText(color, text)];
 }
 
 /**
@@ -150,11 +126,11 @@ function durabilityLines(operator: OperatorView | null): readonly string[] {
 }
 
 /** Whether a replica uses its sync proxy and, if so, the recent sync latency and group size. */
-function syncLines({ name, relayLogSync }: MemberView): readonly string[] {
+function syncLines({ name, relayLogSync }: MemberView): readonly Note[] {
   if (!relayLogSync) return [];
   const { usesProxy, bypassReason, latencyMs, groupSize } = relayLogSync;
   const label = `sync proxy of ${name}:`;
-  if (bypassReason !== null) return [styleText('yellow', `${label} bypassed`)];
+  if (bypassReason !== null) return [note('yellow', `${label} bypassed`)];
   if (!usesProxy) return [`${label} not in use`];
   if (latencyMs === null || groupSize === null) return [`${label} in use, no recent syncs`];
   return [
@@ -165,7 +141,7 @@ function syncLines({ name, relayLogSync }: MemberView): readonly string[] {
 const ago = (iso: string): string => `${duration(Math.max(0, Date.now() - Date.parse(iso)))} ago`;
 
 /** When the members were last found to have the same rows, and what is left to compare. */
-function comparisonLines(operator: OperatorView | null): readonly string[] {
+function comparisonLines(operator: OperatorView | null): readonly Note[] {
   if (operator?.comparison === undefined) return [];
   const { verifiedAt, pendingTables: left, unverified, problem } = operator.comparison;
   const facts = [
@@ -178,7 +154,7 @@ function comparisonLines(operator: OperatorView | null): readonly string[] {
 }
 
 /** The point-in-time recovery window, and the age of the last verified full backup. */
-function backupLines({ backup }: StatusView): readonly string[] {
+function backupLines({ backup }: StatusView): readonly Note[] {
   if (backup === undefined) return [];
   if (backup === null) return ['backup: not responding'];
   const { provenAt, restorableFrom: from, restorableUntil: until, work, problem } = backup;
@@ -194,25 +170,32 @@ function backupLines({ backup }: StatusView): readonly string[] {
     (gap) => `backup: cannot restore between ${gap.from} and ${gap.to ?? 'the next full backup'}`,
   );
   const warnings = backupWarningsOf(backup).map(({ cause, remedy }) =>
-    styleText('yellow', `backup: ${cause} ${remedy}`),
+    note('yellow', `backup: ${cause} ${remedy}`),
   );
-  if (backup.origin) warnings.push(styleText('yellow', `backup: ${backup.origin}`));
-  return [text, ...gaps, ...warnings, ...(problem === null ? [] : [styleText('red', problem)])];
+  if (backup.origin) warnings.push(note('yellow', `backup: ${backup.origin}`));
+  return [text, ...gaps, ...warnings, ...(problem === null ? [] : [note('red', problem)])];
 }
 
-export function migrationLines(migration: StatusView['migration']): readonly string[] {
+export const migrationLines = (migration: StatusView['migration']): readonly string[] =>
+  migrationNotes(migration).map(colored);
+
+function migrationNotes(migration: StatusView['migration']): readonly Note[] {
   if (migration === undefined) return [];
   const { summary, problem, isBroken = false } = describeMigration(migration);
-  const more = problem === undefined ? [] : [styleText(isBroken ? 'red' : 'yellow', problem)];
+  const more = problem === undefined ? [] : [note(isBroken ? 'red' : 'yellow', problem)];
   return [`migration: ${summary}`, ...more];
 }
 
-function flowLines({ operator, throttling = [], shards }: StatusView): readonly string[] {
+const PAUSED = 'no automatic failover: the operator is paused. Run npx holdfast resume.';
+
+function flowLines({ operator, throttling = [], shards }: StatusView): readonly Note[] {
   const seconds = operator?.expectedFailoverSeconds;
+  const expected =
+    typeof seconds === 'number' ? [`expected failover time: ${seconds.toFixed(1)} s`] : [];
   return [
-    ...(typeof seconds === 'number' ? [`expected failover time: ${seconds.toFixed(1)} s`] : []),
+    ...(operator?.paused === true ? [note('yellow', PAUSED)] : expected),
     ...throttling.map(({ shard, sessions }) =>
-      styleText(
+      note(
         'yellow',
         `flow control: throttling writes${shards === undefined ? '' : ` on shard ${shard}`} because no replica ` +
           `keeps up; ${sessions} ${sessions === 1 ? 'session' : 'sessions'} delayed`,
@@ -223,7 +206,7 @@ function flowLines({ operator, throttling = [], shards }: StatusView): readonly 
 
 const memberLines = (operator: OperatorView): readonly string[] =>
   operator.members.flatMap((member) => [
-    `${member.name}  ${factsOf(member, operator).join('; ')}`,
+    `${member.name}  ${memberFacts(member, operator).join('; ')}`,
     ...(member.blockers ?? []).map(({ seconds, reason, remedy }) =>
       styleText(
         'red',
@@ -231,52 +214,6 @@ const memberLines = (operator: OperatorView): readonly string[] =>
       ),
     ),
   ]);
-
-function factsOf(member: MemberView, operator: OperatorView): readonly string[] {
-  const { role, epoch, promised = 0, counts, executed, evidence = [], work, problem } = member;
-  const facts = [
-    epoch === undefined ? role : `${role}, epoch ${epoch}`,
-    ...evidence,
-    member.markedErrant === true && 'marked errant',
-    member.applying?.text,
-    promised > (epoch ?? 0) && `fenced for epoch ${promised}`,
-    counts === false && executed !== null && 'does not count toward the quorum yet',
-    ...dataFacts(member, operator).map((fact) =>
-      role === 'unreachable' ? `${fact}, when it last responded` : fact,
-    ),
-    work,
-    typeof problem === 'string' && `repair postponed: ${problem}`,
-  ];
-  return facts.filter((fact) => typeof fact === 'string');
-}
-
-const transactions = (many: number): string =>
-  `${many} ${many === 1 ? 'transaction' : 'transactions'}`;
-
-/**
- * Compares a member's GTID set with the primary's or, if there is no primary, with the union of all
- * members' sets.
- */
-function dataFacts(member: MemberView, { primary, members }: OperatorView): readonly string[] {
-  const { name, executed, missing, errant = '' } = member;
-  if (typeof executed !== 'string') return [];
-  if (name === primary) return [`has ${transactions(count(parseGtidSet(executed)))}`];
-  if (primary === null || typeof missing !== 'string') {
-    const all = union(...members.map((one) => parseGtidSet(one.executed ?? '')));
-    return [lacks(subtract(all, parseGtidSet(executed)), 'any member has')];
-  }
-  const own = parseGtidSet(errant);
-  const ownText = `has ${transactions(count(own))} that ${primary} never had: ${listed(own)}`;
-  return [lacks(parseGtidSet(missing), `${primary} has`), ...(own.size === 0 ? [] : [ownText])];
-}
-
-const lacks = (set: GtidSet, others: string): string =>
-  set.size === 0
-    ? `has every transaction that ${others}`
-    : `lacks ${transactions(count(set))}: ${listed(set)}`;
-
-/** Formats a GTID set with spaces after the commas, so that a terminal can wrap it. */
-const listed = (set: GtidSet): string => abbreviateGtidSet(set).replaceAll(',', ', ');
 
 /** Describes what a starting stack is still waiting for. */
 export function waitsFor({ processes, operator }: StackStatus): string {

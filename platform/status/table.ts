@@ -3,6 +3,8 @@ import { count, parseGtidSet } from '../../common/gtid/set.ts';
 import type { MemberView, OperatorView } from '../../operator/view.ts';
 import { processProblem } from './health.ts';
 import type { TableRow } from './process.ts';
+import { isUnresponsive } from './shortages.ts';
+import type { Level } from './view.ts';
 
 const HEADINGS = [
   'NAME',
@@ -66,16 +68,42 @@ function warmCell({ role, warmth, reloadedPercent }: MemberView): string | null 
   return `${Math.round(100 * warmth)}%${typeof reloadedPercent === 'number' ? ', reloading' : ''}`;
 }
 
-function cellsOf(row: TableRow, member: MemberView | undefined): readonly string[] {
-  const { name, role, state, pid, port, node, lagSeconds, restarts, health } = row;
+function levelOf(row: TableRow, member: MemberView | undefined): Level {
+  if (['starting', 'stopping', 'ending'].includes(row.state))
+    return row.problem === undefined ? 'degraded' : 'critical';
+  if (processProblem(row) !== undefined) return 'critical';
+  if (row.kind !== 'mysql') return row.role === 'paused' ? 'degraded' : 'healthy';
+  if (member === undefined) return 'unknown';
+  if (member.role === 'unreachable' || (member.blockers ?? []).length > 0) return 'critical';
+  const isInPlace = ['primary', 'replica'].includes(member.role) && member.markedErrant !== true;
+  return isInPlace ? 'healthy' : 'degraded';
+}
+
+/** A process's ROLE and STATE in the table, and how well it works. */
+export function conditionOf(
+  row: TableRow,
+  operator: OperatorView | null,
+): { readonly role: string | null; readonly state: string; readonly level: Level } {
+  const { name, role, state, inService } = row;
+  return {
+    role: role === null ? null : (ROLE_NAMES[role] ?? role),
+    state: isUnresponsive(row) ? 'unresponsive' : inService === false ? 'withdrawn' : state,
+    level: levelOf(
+      row,
+      operator?.members.find((one) => one.name === name),
+    ),
+  };
+}
+
+function cellsOf(row: TableRow, operator: OperatorView | null): readonly string[] {
+  const { name, pid, port, node, lagSeconds, restarts } = row;
+  const member = operator?.members.find((one) => one.name === name);
   const lag = lagSeconds === null ? null : `${lagSeconds.toFixed(1)} s`;
   const isKnown = member !== undefined && pid !== null && member.role !== 'unreachable';
   const differences = isKnown ? [member.missingCount, errantCell(member)] : [null, null];
   const warm = isKnown ? warmCell(member) : null;
-  const shownState =
-    health === 'silent' ? 'unresponsive' : row.inService === false ? 'withdrawn' : state;
-  const shownRole = role === null ? null : (ROLE_NAMES[role] ?? role);
-  const cells = [name, shownRole, shownState, pid, port, node, lag, ...differences, restarts, warm];
+  const { role, state } = conditionOf(row, operator);
+  const cells = [name, role, state, pid, port, node, lag, ...differences, restarts, warm];
   return cells.map((cell) => String(cell ?? '-'));
 }
 
@@ -85,12 +113,7 @@ export function processLines(
   operator: OperatorView | null,
 ): readonly string[] {
   const ordered = SHOWN_ORDER.flatMap((kind) => processes.filter((one) => one.kind === kind));
-  const rows = ordered.map((process) =>
-    cellsOf(
-      process,
-      operator?.members.find(({ name }) => name === process.name),
-    ),
-  );
+  const rows = ordered.map((process) => cellsOf(process, operator));
   const arePods = processes.some(({ node }) => node !== undefined);
   const hidden: readonly string[] = arePods ? ['PID', 'PORT'] : ['NODE'];
   const all = [HEADINGS, ...rows].map((row) =>
@@ -108,8 +131,9 @@ export function processLines(
     styleText('dim', headings),
     ...lines.map((line, index) => {
       const process = ordered[index];
-      const isHealthy = process?.state === 'running' && processProblem(process) === undefined;
-      return isHealthy ? line : styleText('red', line);
+      const level = process && conditionOf(process, operator).level;
+      if (level === 'critical') return styleText('red', line);
+      return level === 'degraded' ? styleText('yellow', line) : line;
     }),
   ];
 }

@@ -133,3 +133,16 @@ export interface StatusView
   readonly warnings?: readonly PlacementWarning[];
   readonly processes: readonly TableRow[];
 }
+
+/** `critical` means that writes or requests fail or wait, or that recovery needs an administrator. */
+export type Level = 'healthy' | 'degraded' | 'critical' | 'unknown';
+
+/** A reason why an installation is not healthy. */
+export interface HealthProblem {
+  /** The process, pod or layer, or else `virtual IP` or `shard N`. */
+  readonly subject: string;
+  /** The problem as a sentence, without the final period. */
+  readonly text: string;
+  /** Set for a layer that has too few processes: whether requests depend on it. */
+  readonly isCritical?: boolean;
+}

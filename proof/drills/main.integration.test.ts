@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { isAlive } from '../../common/system/processes.ts';
+import type { DashboardEvent } from '../../dashboard/protocol.ts';
 import { readRecording } from '../../dashboard/server/recording.ts';
 import { Visitor } from '../../dashboard/testing/visitor.ts';
 import { startCli } from '../../harness/cli.ts';
@@ -15,6 +16,10 @@ import type { Outcome } from './results.ts';
 const START_MS = 120_000;
 
 const LIMIT = { timeout: 170_000 };
+
+const hasExit = (news: DashboardEvent): boolean =>
+  news.kind === 'log' &&
+  news.entries.some(({ code, process }) => code === 'PROCESS_EXITED' && process === 'web-0');
 
 test(
   'holdfast drill starts a temporary stack, and stops that stack on Ctrl-C',
@@ -36,8 +41,7 @@ test(
     };
 
     const visitor = await Visitor.at(await untilPrinted(/Dashboard: (http:\S+)/));
-    const seen = await visitor.heard('fault', () => true, START_MS);
-    assert.deepEqual([seen.part, seen.fault], ['web-0', 'kill']);
+    await visitor.heard('log', hasExit, START_MS);
     visitor.leave();
     assert.equal(await untilPrinted(/koa-kill, run 1: (passed|FAILED)/), 'passed', printed);
     await untilPrinted(/operator-kill, run 1 of 1/);
@@ -63,8 +67,6 @@ test(
     assert.ok(figures.acknowledgedWrites > 0 && comparedReads > 0, printed);
     const [, history = ''] = /npx holdfast dashboard (\S+)/.exec(printed) ?? [];
     assert.deepEqual(checkHistory(readFileSync(history, 'utf8')).wrong, [], printed);
-    assert.ok(
-      readRecording(history).some((news) => news.kind === 'fault' && news.part === 'web-0'),
-    );
+    assert.ok(readRecording(history).some(hasExit));
   },
 );

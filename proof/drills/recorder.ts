@@ -33,10 +33,10 @@ export class Recorder {
   constructor(recording: Recording, { platformFor, now, title, writers }: Scene) {
     [this.#recording, this.#writers, this.#traffic] = [recording, writers, new Traffic(now)];
     const platform = platformFor((fault) => this.#traffic.edgeBroken(fault));
-    this.#stack = new WatchedStack({ ...platform, faults: [], hint: title }, (event) =>
+    this.#stack = new WatchedStack({ ...platform, faults: [], hint: '' }, (event) =>
       recording.add(event),
     );
-    for (const event of this.#stack.news()) recording.add(event);
+    recording.add({ kind: 'hello', at: Date.now(), where: platform.where, caption: title });
     this.#stack.watch();
     this.#timer = setInterval(() => this.#tellTraffic(), TRAFFIC_EVERY_MS);
   }

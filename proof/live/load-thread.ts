@@ -38,7 +38,7 @@ checker.on('message', (report: CheckReport) => {
   if (report.kind === 'removed') return load.removed();
   found = report.found;
   const more = `The history is in ${report.file}. To check it again, run npx holdfast history FILE.`;
-  for (const text of report.wrong) send({ kind: 'wrong', text, more });
+  for (const text of report.wrong) send({ kind: 'violation', text: `${text} ${more}` });
 });
 
 parentPort?.on('message', (order: LoadOrder) => {
@@ -64,5 +64,5 @@ setInterval(() => {
   if (reports % VERDICT_EVERY === 0) {
     send({ kind: 'verdict', verdict: verdict(), isIdle: load.isIdle });
   }
-  for (const text of traffic.failures()) send({ kind: 'wrong', text, more: '' });
+  for (const text of traffic.failures()) send({ kind: 'failure', text });
 }, EVERY_MS);

@@ -185,7 +185,8 @@ function failureOf({ request: sent, expected }: Move, response: LoadResponse): s
   const { status, headers, text } = response;
   if (!expected.includes(status)) {
     const request = String(headers[HTTP.requestId] ?? 'without an id');
-    return `HTTP ${status} ${text.slice(0, 200)} (request ${request})`;
+    const { detail = text } = (jsonIn(text) ?? {}) as { readonly detail?: unknown };
+    return `HTTP ${status} ${String(detail).slice(0, 200)} (request ${request})`;
   }
   if (status === 204) return null;
   const body = jsonIn(text);

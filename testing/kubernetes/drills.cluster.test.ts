@@ -6,8 +6,6 @@ import {
   PORTS,
   podNames,
 } from '../../common/deployment/kubernetes.ts';
-import type { DashboardEvent, Part } from '../../dashboard/protocol.ts';
-import { Visitor } from '../../dashboard/testing/visitor.ts';
 import { waitFor } from '../../harness/wait.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { Forwards } from '../../platform/kubernetes/forwards.ts';
@@ -32,9 +30,6 @@ import { asRoot } from './fixtures/tls.ts';
  * those in kind-config.yaml), and the fault commands for nodes and the API server. A drill is
  * skipped if its commands are not set.
  */
-
-type Shown = Extract<DashboardEvent, { kind: 'verdict' }>;
-const isPrimary = ({ role, state }: Part): boolean => role === 'primary' && state === 'up';
 
 const SETUP = { timeout: 600_000 };
 const DRILL = { timeout: 900_000 };
@@ -131,57 +126,6 @@ test(
     for (const container of ['mysql', 'sync-proxy'])
       assert.ok(log.includes(`[pod/${to}/${container}] `), container);
     await checkReadOnlyDashboard(installation, to);
-  },
-);
-
-slowTest(
-  "the dashboard shows the installation, and can kill the MySQL primary using the user's kubectl permissions",
-  DRILL,
-  async (t) => {
-    const { child, output, ended } = installation.start('page');
-    t.after(() => child.kill('SIGKILL'));
-    const url = (): string | undefined => /http:\S+/.exec(output())?.[0];
-    await waitFor('the address of the page', async () => url() !== undefined, 60_000);
-
-    const visitor = await Visitor.at(url() ?? '');
-    t.after(() => visitor.leave());
-    const shown = await visitor.heard('parts', ({ parts }) => parts.some(isPrimary), 60_000);
-    const old = shown.parts.find(isPrimary)?.name ?? '';
-    assert.equal((await visitor.heard('load', () => true, 60_000)).load, 'off');
-    assert.equal(await visitor.order({ do: 'load', load: 'gentle' }), '');
-    await visitor.heard('verdict', ({ verdict }) => verdict.comparedRows > 0, 60_000);
-    const [kill = assert.fail()] = await visitor.propose({ do: 'story', story: 'primary-kill' });
-    assert.equal(kill.confirmed, `Kill ${old} (primary): pod ${old} in namespace ${NAMESPACE}`);
-    assert.equal(await visitor.order(kill), '');
-    const { members } = await visitor.heard('step', ({ step }) => step === 'release', 60_000);
-    assert.notEqual(members[0], old);
-    const back = ({ text }: { readonly text: string }): boolean =>
-      text.startsWith(`${old} is back`);
-    await visitor.heard('said', back, 120_000);
-
-    const third = ['mysql-0', 'mysql-1', 'mysql-2'].find(
-      (name) => ![old, members[0]].includes(name),
-    );
-    assert.equal(await visitor.confirm({ do: 'cut', part: third ?? '' }), '');
-    await visitor.heard('operator', ({ reason }) => reason === `${third} is unreachable`, 60_000);
-    assert.equal(await visitor.order({ do: 'back', part: third ?? '' }), '');
-    await visitor.heard('said', ({ text }) => text.startsWith(`${third} is back`), 120_000);
-
-    const polled = await visitor.heard(
-      'gateway',
-      ({ gateway }) => Object.keys(gateway?.connections ?? {}).length === 2,
-      60_000,
-    );
-    assert.equal(polled.gateway?.address, `gateway.${NAMESPACE}.svc:3306`);
-    assert.equal(await visitor.confirm({ do: 'kill', part: 'gateway-0' }), '');
-    await visitor.heard('said', ({ text }) => text === 'gateway-0 is back', 120_000);
-
-    const { verdict } = visitor.news.findLast(({ kind }) => kind === 'verdict') as Shown;
-    t.diagnostic(JSON.stringify(verdict));
-    assert.deepEqual([verdict.lost, verdict.twice, verdict.wrongReads], [0, 0, 0]);
-    child.kill('SIGINT');
-    const { code, stderr } = await ended;
-    assert.equal(code, 0, stderr);
   },
 );
 

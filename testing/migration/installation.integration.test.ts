@@ -85,7 +85,7 @@ test('when a statement-format write on the source breaks the migration, the stat
       await using browser = await openBrowser();
       const page = await openPage(browser);
       await page.goto(stack.dashboardLink);
-      await page.waitForSelector('#migration.broken:has-text("migrate cancel")');
+      await page.waitForSelector('#warnings .red:has-text("migrate cancel")');
       const shots = process.env['HOLDFAST_SCREENSHOTS'];
       if (shots !== undefined) await page.screenshot({ path: join(shots, 'migration.png') });
     },

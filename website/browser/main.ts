@@ -6,36 +6,30 @@
 import { offer } from '../../dashboard/browser/actions.ts';
 import { all, byId, write } from '../../dashboard/browser/elements.ts';
 import { draw, refuse } from '../../dashboard/browser/picture.ts';
+import { Received } from '../../dashboard/browser/received.ts';
+import type { Narration } from '../../dashboard/browser/status.ts';
 import { markNews, record } from '../../dashboard/browser/timeline.ts';
-import type { DashboardEvent, Scenario } from '../../dashboard/protocol.ts';
-import { SLOWED } from '../../dashboard/world/playhead.ts';
-import { TrafficMemory } from '../../dashboard/world/traffic.ts';
-import { headlineOf, type Headline } from '../../dashboard/world/words.ts';
-import { World } from '../../dashboard/world/world.ts';
+import type { Sample } from '../../dashboard/browser/traffic.ts';
+import type { Scenario } from '../../dashboard/protocol.ts';
 import { CALM, linkOf, MIDNIGHT, startOf, type Start } from '../../proof/simulation/start.ts';
 import { arrangePage } from './elements.ts';
 import type { WorkerResponse, WorkerRequest } from './messages.ts';
 import { ask, load } from './simulation.ts';
 
 const FRAME_MS = 75;
-/** The maximum real time for which a failover plays in slow motion. */
-const MAX_SLOW_MOTION_MS = 12_000;
-/** How long slow motion continues after a failover's last step, in simulated time. */
-const AFTERMATH_MS = 40;
+/** The slow-motion factor. A failover takes about 0.2 s, which is too fast to follow. */
+const SLOWED = 30;
+const CAPTION =
+  'The real operator code runs here in your browser, on simulated members. Go on, break it.';
 
 arrangePage();
 
-let world = new World();
-let traffic = new TrafficMemory();
-/** All events so far, kept to rebuild the view model when the user seeks backward. */
-let events: DashboardEvent[] = [];
+let got = new Received();
 let latest: WorkerResponse | undefined;
 /** The latest simulated time that playback has reached, in milliseconds. */
 let furthest = 0;
 let isPaused = false;
 let speed: 'slow' | '1' | '5' = '1';
-/** The start time of the current failover, and how long it has played in slow motion. */
-let watched = { beganAt: 0, ms: 0 };
 
 let last: Promise<unknown> = Promise.resolve();
 /** The number of queued or running tasks. */
@@ -60,44 +54,25 @@ function queue<T>(task: () => Promise<T>): Promise<T | undefined> {
   return done;
 }
 
-/** Whether to play in slow motion. A failover takes about 0.2 s, which is too fast to follow. */
-function isSlow(): boolean {
-  const { failover: run } = world;
-  if (speed !== '1' || run === null) return speed === 'slow';
-  const isNoticed = run.how === 'kill' || run.times.notice !== undefined;
-  const isOver =
-    run.tookMs !== null && MIDNIGHT + (latest?.now ?? 0) > run.beganAt + run.tookMs + AFTERMATH_MS;
-  return (
-    isNoticed && !isOver && (watched.beganAt !== run.beganAt || watched.ms < MAX_SLOW_MOTION_MS)
-  );
-}
+const isSlow = (): boolean =>
+  speed === 'slow' || (speed === '1' && latest !== undefined && latest.now < latest.slowUntil);
 
-/** Applies a response from the simulation worker to the view model. */
+const sampleAt = (at: number): Sample | null => got.traffic.sample(at, isSlow() ? 40 : 500);
+
+/** Applies a response from the simulation worker. */
 function take(response: WorkerResponse): void {
   const at = MIDNIGHT + response.now;
-  if (response.now < (latest?.now ?? 0)) {
-    const before = world.failover;
-    watched = { beganAt: 0, ms: 0 };
-    world = new World();
-    events = events.filter((news) => news.at <= at);
-    for (const news of events) world.apply(news);
-    if (world.failover !== null && world.failover.beganAt === before?.beganAt) {
-      world.failover.waited = before.waited;
-    }
-  }
   for (const news of response.news) {
-    events.push(news);
-    world.apply(news);
-    markNews(news);
-    if (news.kind === 'traffic') traffic.add(news.at, news.moments);
+    got.apply(news);
+    markNews(news, got);
   }
   if (response.told > (latest?.told ?? 0) || response.broken !== undefined) isPaused = true;
   latest = response;
   furthest = Math.max(furthest, response.now);
-  record(world, traffic, { at, isSlow: isSlow() });
+  record(got, at, sampleAt(at));
 }
 
-function headline({ now, sentence, told, toTell, broken }: WorkerResponse): Headline {
+function narration({ now, sentence, told, toTell, broken }: WorkerResponse): Narration | undefined {
   const leave = { text: 'Break it yourself', do: 'leave' } as const;
   if (sentence !== null) {
     const button = told === toTell ? leave : ({ text: 'Continue', do: 'on' } as const);
@@ -112,27 +87,17 @@ function headline({ now, sentence, told, toTell, broken }: WorkerResponse): Head
       text: 'The simulation is deterministic: it repeats unless you inject a different fault now.',
     };
   }
-  return headlineOf(world, { at: MIDNIGHT + now, isSlow: isSlow(), deafSince: null });
+  return undefined;
 }
 
 function show(): void {
   if (latest === undefined) return;
   const { now, line } = latest;
   const at = MIDNIGHT + now;
-  const live = traffic.sample(at, 500);
-  const sample = traffic.sample(at, isSlow() ? 40 : 500);
-  draw(world, {
-    at,
-    now: at,
-    isUnheard: false,
-    isSlow: isSlow(),
-    headline: headline(latest),
-    live,
-    sample,
-  });
+  draw(got, { now: at, sample: sampleAt(at), deafSince: null, narration: narration(latest) });
   write('pause-button', isPaused ? 'Continue' : 'Pause');
   write('moment', `${(now / 1000).toFixed(3)} s`);
-  write('line', line);
+  write('line', isSlow() ? `${SLOWED}× slow motion. ${line}` : line);
   Object.assign(byId('slider'), { max: furthest, value: now });
   all('.picture')[0]?.classList.toggle('paused', isPaused);
 }
@@ -158,18 +123,8 @@ async function goTo(to: number): Promise<void> {
 async function begin(start: Start | string): Promise<void> {
   const isUnfenced = typeof start === 'string' ? start === 'no-fence' : start.isUnfenced;
   await load(isUnfenced === true ? 'unfenced' : 'fenced');
-  [world, traffic, events, latest, furthest] = [new World(), new TrafficMemory(), [], undefined, 0];
-  const log = [{ at: MIDNIGHT, sign: 'yes', text: 'Three members start', more: '' }] as const;
-  const hello = {
-    kind: 'hello',
-    at: MIDNIGHT,
-    where: 'simulation',
-    faults: ['kill', 'freeze', 'cut'],
-    hint: '',
-    log,
-  } as const;
-  events.push(hello);
-  world.apply(hello);
+  [got, latest, furthest] = [new Received(), undefined, 0];
+  got.apply({ kind: 'hello', at: MIDNIGHT, where: 'simulation', hasKey: true, caption: CAPTION });
   const response = await ask({ do: 'begin', start });
   take(response);
   await goTo(response.start.at);
@@ -178,13 +133,7 @@ async function begin(start: Start | string): Promise<void> {
 
 async function frame(): Promise<void> {
   if (latest === undefined) return;
-  const { failover: run } = world;
-  const slow = isSlow();
-  if (slow && run !== null) {
-    const ms = watched.beganAt === run.beganAt ? watched.ms : 0;
-    watched = { beganAt: run.beganAt, ms: ms + FRAME_MS };
-  }
-  await does({ do: 'go', to: latest.now + FRAME_MS * (slow ? 1 / SLOWED : Number(speed)) });
+  await does({ do: 'go', to: latest.now + FRAME_MS * (isSlow() ? 1 / SLOWED : Number(speed)) });
 }
 
 const TIME: Readonly<Record<string, () => Promise<void> | void>> = {
@@ -213,8 +162,7 @@ function press({ do: action, part = '', scenario, tell }: DOMStringMap): Promise
   if (tell !== undefined) return begin(tell);
   if (action === 'leave') return begin(CALM);
   isPaused = false;
-  if (action === 'live') watched.ms = MAX_SLOW_MOTION_MS;
-  if (action === 'live' || action === 'on') return show();
+  if (action === 'on') return show();
   // If the user has rewound the simulation, a new action discards the timeline after the current
   // time.
   furthest = latest?.now ?? 0;
@@ -230,8 +178,8 @@ addEventListener('click', ({ target }) => {
   if (button === null) return;
   if (button.matches('.part')) {
     const detailsOf = async (part: string) =>
-      (await queue(() => ask({ do: 'details', part })))?.details ?? null;
-    return offer(world, button.id, detailsOf);
+      (await queue(() => ask({ do: 'details', part })))?.details ?? 'No details are available.';
+    return offer(got, button.id, detailsOf);
   }
   byId('actions').hidePopover();
   const { time } = button.dataset;

@@ -15,6 +15,8 @@ export type WorkerRequest =
 export interface WorkerResponse {
   /** Simulated time, ms. */
   readonly now: number;
+  /** The simulated time until which a failover plays in slow motion. */
+  readonly slowUntil: number;
   readonly news: readonly DashboardEvent[];
   /** The inputs that reproduce the current state. */
   readonly start: Start;

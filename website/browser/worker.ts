@@ -48,10 +48,11 @@ async function respond(request: WorkerRequest): Promise<Partial<WorkerResponse>>
 
 onmessage = async ({ data }: MessageEvent<WorkerRequest>): Promise<void> => {
   const special = await respond(data).catch((error: unknown) => ({ why: String(error) }));
-  const { now, start, told, sentences, broken } = live;
+  const { now, slowUntil, start, told, sentences, broken } = live;
   const line = live.lastBefore(Infinity);
   postMessage({
     now,
+    slowUntil,
     start,
     told,
     toTell: sentences.length,

@@ -27,7 +27,7 @@ export class Steps {
   did(text: string): void {
     this.#lastMs = this.#stage.now();
     this.#firstMs ??= this.#lastMs;
-    this.#stage.recording.add({ kind: 'said', at: Date.now(), sign: 'dead', text, more: '' });
+    this.#stage.recording.add({ kind: 'said', at: Date.now(), text });
     this.saw(text);
   }
 

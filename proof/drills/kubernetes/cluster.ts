@@ -16,6 +16,7 @@ import {
 } from '../../../platform/kubernetes/installed-stack.ts';
 import { memberTls } from '../../../platform/kubernetes/member-tls.ts';
 import type { Pod } from '../../../platform/kubernetes/objects.ts';
+import { PolledProbes } from '../../../platform/kubernetes/polled-probes.ts';
 import { shardsIn } from '../../../platform/kubernetes/shards.ts';
 import { openSession } from '../../sql.ts';
 import type { Fault, DrillContext } from '../scenario.ts';
@@ -104,8 +105,13 @@ export class Cluster extends InstalledStack implements StackUnderTest {
   platformFor(edgeBroken: (fault: EdgeFault) => void): Platform {
     const addressOf = (_part: string, { spec }: Pod): string =>
       [...this.addressesOf(spec.nodeName)].join('');
+    // Scripts in the pods would compete with the failover that the drill measures.
+    const polled = new PolledProbes();
+    polled.add(this);
+    const { operator, backup } = polled;
     return new OnKubernetes({
       stack: this,
+      probes: { operator, backup, script: () => Promise.resolve('') },
       cuts: new Cuts(this.kube),
       faults: [],
       hint: '',

@@ -69,14 +69,7 @@ export class Stack implements StackUnderTest {
   }
 
   platformFor(edgeBroken: (fault: EdgeFault) => void): Platform {
-    return new ThisMachine({
-      statusPort: this.#statusPort,
-      operatorPort: portsFrom(this.basePort).operator,
-      edgeBroken,
-      canCut: false,
-      cut: () => undefined,
-      logOf: pathsIn(this.dataDir).log,
-    });
+    return new ThisMachine({ dataDir: this.dataDir, edgeBroken });
   }
 
   /** The stored password, which a rotation can change. @param name an entry of USERS, or `redis` */

@@ -1,13 +1,11 @@
 import { isOfShard } from '../protocol.ts';
-import { connectionsOf } from './gateway.ts';
-import type { TrafficMemory, Sample } from './traffic.ts';
-import { clock, lasting, number } from './words.ts';
-import type { World } from './world.ts';
+import { clock, number, span } from '../words.ts';
+import type { Sample } from './traffic.ts';
 
-/* Renders the timeline as SVG, for the dashboard and for drill reports. */
+/* Renders the timeline as SVG. */
 
 /** The width of a column and of a letter, in pixels. */
-const COLUMN = 3;
+const COLUMN = 5;
 const LETTER = 7.5;
 /** The height of a member's row, in pixels. */
 const ROW = 16;
@@ -16,11 +14,8 @@ const LANES_HEIGHT = { clients: 138, gateway: 106, none: 0 } as const;
 
 /** An event marker on the timeline. */
 export interface Mark {
-  /**
-   * A `move` marker means that the virtual IP has moved to another node, or that the gateway has
-   * moved its sessions to another member.
-   */
-  readonly kind: 'fault' | 'step' | 'move';
+  /** A `move` marker means that the virtual IP has moved to another node. */
+  readonly kind: 'fault' | 'move';
   readonly text: string;
 }
 
@@ -28,13 +23,10 @@ export interface Mark {
 export interface Column extends Sample {
   /** Milliseconds since 1970. */
   readonly at: number;
-  readonly isSlow: boolean;
-  /** The start time of the failover that is playing in slow motion. */
-  readonly beganAt: number;
   readonly marks: readonly Mark[];
   /**
-   * What the timeline shows for each component, by name: the role of a running component, or the
-   * state of any other. The value is `holder` for the nginx that holds the virtual IP.
+   * What the timeline shows for each component, by name: the role of a healthy component, or the
+   * level of any other. The value is `holder` for the nginx that holds the virtual IP.
    */
   readonly rails: Readonly<Record<string, string>>;
   /** Whether traffic data is missing for this time. */
@@ -49,39 +41,7 @@ export interface Column extends Sample {
   readonly waiting: number;
 }
 
-const NONE: Sample = { reads: 0, writes: 0, held: 0, slowestRead: 0, slowestWrite: 0 };
-
-/**
- * Builds the timeline column for a point in time.
- * @param forMs the preceding window over which rates are averaged
- */
-export function columnOf(
-  world: World,
-  traffic: TrafficMemory,
-  { forMs, ...moment }: Pick<Column, 'at' | 'isSlow' | 'marks'> & { readonly forMs: number },
-): Column {
-  const sample = traffic.sample(moment.at, forMs);
-  const { verdict, failover, load, holder, gateway, isDatabaseOnly, shards } = world;
-  return {
-    ...moment,
-    ...(sample ?? NONE),
-    isBlank: sample === null && load !== 'off' && !isDatabaseOnly,
-    connections: connectionsOf(gateway),
-    waiting: gateway?.waiting ?? 0,
-    beganAt: failover?.beganAt ?? moment.at,
-    failed: (verdict?.failed ?? 0) + (verdict?.endedWithEdge ?? 0),
-    rails: Object.fromEntries(
-      (shards.length === 0 ? [world] : shards).flatMap(({ parts }, shard) =>
-        [...parts.values()].map(({ name, state, role }) => [
-          railOf(name, shard),
-          name === holder ? 'holder' : state === 'up' ? role : state,
-        ]),
-      ),
-    ),
-  };
-}
-
-const railOf = (name: string, shard = 0): string =>
+export const railOf = (name: string, shard = 0): string =>
   shard > 0 && isOfShard(name) ? `${shard}/${name}` : name;
 
 /** The layout options of a timeline. */
@@ -99,10 +59,6 @@ export interface Frame {
   readonly width: number;
   /** The interval between ticks on the time axis. */
   readonly tickMs: number;
-  /**
-   * The time (Unix ms) that is labeled 0 on the axis. If omitted, the axis shows the time of day.
-   */
-  readonly zeroAt?: number;
 }
 
 /** The left and right edges of the plot in pixels. The margins hold labels and current values. */
@@ -140,7 +96,6 @@ export function timelineSvg(columns: readonly Column[], frame: Frame): string {
   drawAxis(sheet);
   drawRails(sheet);
   drawLanes(sheet);
-  drawPauses(sheet);
   if (frame.lanes === 'clients') drawSlowest(sheet);
   drawMarks(sheet);
   return sheet.drawing.html;
@@ -224,15 +179,12 @@ function stretches<T>(
 function drawGround({ drawing, shown, top, bottom, x }: Sheet): void {
   const box = (from: number, to: number, y: number): string =>
     `M${x(from)} ${y}H${x(to)}V${bottom}H${x(from)}Z`;
-  for (const { value, from, to } of stretches(shown, ({ isSlow }) => isSlow)) {
-    if (value) drawing.path('slowed', box(from, to, 0));
-  }
   for (const { value, from, to } of stretches(shown, ({ isBlank }) => isBlank)) {
     // The time before the first event is not drawn as a gap.
     if (!value || from === 0 || to - from < 4) continue;
     drawing.path('blank', box(from, to, top - 12));
     const middle = (x(from) + x(to)) / 2;
-    if (to - from > 20) drawing.label(middle, top + 62, { text: 'no data', anchor: 'middle' });
+    if (to - from > 9) drawing.label(middle, top + 62, { text: 'no data', anchor: 'middle' });
   }
 }
 
@@ -247,16 +199,9 @@ function drawAxis({ drawing, frame, shown, left, right, bottom, x }: Sheet): voi
 }
 
 /** Returns the axis label if a tick falls between the previous column and this one. */
-function tickOf(
-  { at, isSlow, beganAt }: Column,
-  before: Column | undefined,
-  { tickMs, zeroAt }: Frame,
-): string | undefined {
-  const [every, zero] = isSlow ? [50, beganAt] : [tickMs, zeroAt ?? 0];
-  const tick = Math.floor((at - zero) / every);
-  if (before === undefined || tick <= Math.floor((before.at - zero) / every)) return undefined;
-  if (isSlow) return `+${lasting(tick * every)}`;
-  return zeroAt === undefined ? clock(at) : `${(tick * every) / 1000} s`.replace('-', '−');
+function tickOf({ at }: Column, before: Column | undefined, { tickMs }: Frame): string | undefined {
+  const isTick = before !== undefined && Math.floor(at / tickMs) > Math.floor(before.at / tickMs);
+  return isTick ? clock(at) : undefined;
 }
 
 function drawRails({ drawing, frame, shown, x }: Sheet): void {
@@ -266,7 +211,10 @@ function drawRails({ drawing, frame, shown, x }: Sheet): void {
     const y = 30 + row * ROW;
     const rail = railOf(name, frame.shard);
     for (const { value, from, to } of stretches(shown, ({ rails }) => rails[rail] ?? '')) {
-      drawing.path(`rail ${value}`, `M${x(from)} ${y}H${x(Math.min(to + 1, shown.length - 1))}`);
+      drawing.path(
+        `rail ${value || 'unknown'}`,
+        `M${x(from)} ${y}H${x(Math.min(to + 1, shown.length - 1))}`,
+      );
     }
     drawing.label(0, y + 4, { text: name, name: 'over' });
   });
@@ -325,21 +273,6 @@ function lane(
   drawing.label(right + 8, middle, { text, name: kind });
 }
 
-/** Draws the duration of each write outage that is played in slow motion. */
-function drawPauses({ drawing, shown, top, x }: Sheet): void {
-  for (const { value, from, to } of stretches(shown, ({ held, isSlow }) => isSlow && held > 0)) {
-    const first = shown[from];
-    const last = shown[to];
-    if (!value || to - from < 20 || first === undefined || last === undefined) continue;
-    const start = x(from) + 4;
-    const y = top + 64;
-    const heads = `m-5 -3l5 3l-5 3M${start + 5} ${y - 3}l-5 3l5 3`;
-    drawing.path('measure', `M${start} ${y}H${x(to) - 2}${heads}`);
-    const label = { text: lasting(last.at - first.at), name: 'writes', anchor: 'middle' } as const;
-    drawing.label((x(from) + x(to)) / 2, y - 7, label);
-  }
-}
-
 /** Draws the maximum latency on a logarithmic scale, with a bar wherever requests failed. */
 function drawSlowest({ drawing, shown, right, bottom, x }: Sheet): void {
   const height = (ms: number): string =>
@@ -349,7 +282,7 @@ function drawSlowest({ drawing, shown, right, bottom, x }: Sheet): void {
     ['writes', 'slowestWrite'],
   ] as const) {
     const dots = shown.map((column, index) =>
-      column[field] > 0 && index % 3 === 0 ? `M${x(index)} ${height(column[field])}h0` : '',
+      column[field] > 0 ? `M${x(index)} ${height(column[field])}h0` : '',
     );
     drawing.path(`points ${kind}`, dots.join(''));
   }
@@ -361,7 +294,7 @@ function drawSlowest({ drawing, shown, right, bottom, x }: Sheet): void {
   const slowest =
     last === undefined || last.isBlank
       ? '–'
-      : lasting(Math.max(last.slowestRead, last.slowestWrite));
+      : span(Math.max(last.slowestRead, last.slowestWrite)).join(' ');
   drawing.label(0, bottom - 13, { text: 'max latency', name: 'over' });
   drawing.label(right + 8, bottom - 13, { text: slowest });
 }
@@ -369,11 +302,6 @@ function drawSlowest({ drawing, shown, right, bottom, x }: Sheet): void {
 function drawMarks({ drawing, frame, shown, bottom, x }: Sheet): void {
   for (const [index, { marks }] of [...shown.entries()].toReversed()) {
     const faults = marks.filter(({ kind }) => kind === 'fault');
-    const step = marks.find(({ kind }) => kind === 'step');
-    if (step !== undefined) {
-      drawing.path('step', `M${x(index)} 18V${bottom}`);
-      drawing.labelIfFree(x(index), 13, { text: step.text, name: 'said', anchor: 'middle' });
-    }
     const move = marks.findLast(({ kind }) => kind === 'move');
     if (move !== undefined) {
       // Put the label to the right of the marker. The left side holds the label of the fault that

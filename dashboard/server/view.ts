@@ -1,0 +1,70 @@
+import { NotRunningError } from '../../common/errors/problem.ts';
+import { headlineOf, shardLevel } from '../../platform/status/headline.ts';
+import { processProblem } from '../../platform/status/health.ts';
+import { statusNotes } from '../../platform/status/status-lines.ts';
+import { conditionOf } from '../../platform/status/table.ts';
+import type { StatusView } from '../../platform/status/view.ts';
+import type { VirtualIpView } from '../../servers/keepalived/status.ts';
+import type { Part, View, VirtualIp } from '../protocol.ts';
+import { changeOf } from './log.ts';
+import type { Card, Observed } from './platform.ts';
+
+/* Arranges the output of `holdfast status` for the browser. Nothing is judged or remembered here. */
+
+function partOf({ row: rowName, ...card }: Card, { processes, operator }: StatusView): Part {
+  const row = processes.find(({ name }) => name === rowName);
+  if (row === undefined) return { ...card, role: null, state: 'missing', level: 'critical' };
+  const problem = processProblem(row);
+  return {
+    ...card,
+    ...conditionOf(row, operator),
+    ...(row.name !== card.name && { pod: row.name }),
+    ...(row.lagSeconds !== null && { lagSeconds: Number(row.lagSeconds.toFixed(1)) }),
+    ...(problem !== undefined && { problem }),
+  };
+}
+
+/** Replaces the names of pods with those of their cards, and omits nodes without an nginx. */
+function named({ address, holder, nodes }: VirtualIpView, cards: readonly Card[]): VirtualIp {
+  const nameOf = (row: string | null) => cards.find((card) => card.row === row)?.name;
+  return {
+    address,
+    holder: nameOf(holder) ?? null,
+    nodes: nodes.flatMap(({ name: row, priority, state }) => {
+      const name = nameOf(row);
+      return name === undefined ? [] : [{ name, priority, state }];
+    }),
+  };
+}
+
+export function viewOf({ status, cards, isBypassed = false }: Observed): View {
+  const { virtualIp, lastFailover, shards } = status;
+  return {
+    headline: headlineOf(status),
+    notes: statusNotes(status).flat(),
+    parts: cards.map((card) => partOf(card, status)),
+    ...(virtualIp && { virtualIp: { ...named(virtualIp, cards), isBypassed } }),
+    ...(lastFailover && { lastFailover: changeOf(lastFailover) }),
+    ...(shards && {
+      shards: shards.map((shard) => ({
+        level: shardLevel(shard),
+        situation: shard.situation,
+        primary: shard.primary,
+        members: shard.members.map(({ name, role }) => ({ name, role })),
+      })),
+    }),
+  };
+}
+
+/** The view for the error with which `holdfast status` would fail. */
+export function viewOfError(error: Error): View {
+  const isStopped = error instanceof NotRunningError;
+  return {
+    headline: {
+      level: isStopped ? 'stopped' : 'unknown',
+      state: isStopped ? 'not running' : 'unknown',
+      detail: error.message,
+    },
+    parts: [],
+  };
+}
