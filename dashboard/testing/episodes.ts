@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Page } from 'playwright-core';
 import type { TestStack } from '../../harness/testing/stack.ts';
 import type { Fault } from '../protocol.ts';

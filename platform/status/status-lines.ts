@@ -176,9 +176,6 @@ function backupLines({ backup }: StatusView): readonly Note[] {
   return [text, ...gaps, ...warnings, ...(problem === null ? [] : [note('red', problem)])];
 }
 
-export const migrationLines = (migration: StatusView['migration']): readonly string[] =>
-  migrationNotes(migration).map(colored);
-
 function migrationNotes(migration: StatusView['migration']): readonly Note[] {
   if (migration === undefined) return [];
   const { summary, problem, isBroken = false } = describeMigration(migration);
