@@ -31,7 +31,7 @@ interface NarratedScenario {
 /** The primary is isolated for three seconds while clients are writing. */
 const ALONE: Schedule = {
   ...CALM.schedule,
-  seed: 3,
+  seed: 2,
   faults: [{ at: 6000, kind: 'isolate', target: 0, operator: 0, forMs: 3000 }],
 };
 
