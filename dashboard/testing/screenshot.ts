@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { Connection } from 'mysql2/promise';
+import { DEFAULT_BACKUPS } from '../../harness/cli.ts';
 import { TestStack } from '../../harness/testing/stack.ts';
 import { connectApplication } from './application.ts';
 import { openBrowser } from './browser.ts';
@@ -21,7 +22,8 @@ async function useUntilClosed(connection: Connection): Promise<void> {
   }
 }
 
-const [stack, browser] = await Promise.all([TestStack.start(), openBrowser()]);
+const stack = await TestStack.create({ env: DEFAULT_BACKUPS });
+const [browser] = await Promise.all([openBrowser(), stack.start()]);
 try {
   const viewport = { width: 1440, height: 900 };
   const page = await browser.newPage({ viewport, colorScheme: 'light' });
@@ -32,7 +34,7 @@ try {
   await page.click('[data-scenario=primary-kill]');
   await page.waitForSelector('#log [data-code=FAILOVER]');
   await page.waitForTimeout(1200);
-  await page.screenshot({ path: FILE, fullPage: true });
+  await page.screenshot({ path: FILE });
   process.stdout.write(`${FILE}\n`);
 } finally {
   await browser.close();
