@@ -30,6 +30,7 @@ let ahead = 0;
 let lastEventAt = Date.now();
 
 const now = (): number => Date.now() + ahead;
+const isDeaf = (): boolean => Date.now() - lastEventAt > SILENCE_MS;
 const sample = (): Sample | null => got.traffic.sample(now() - TRAFFIC_DELAY_MS, SPAN_MS);
 
 function onEvent(news: DashboardEvent): void {
@@ -42,13 +43,13 @@ function onEvent(news: DashboardEvent): void {
 
 function drawNow(): void {
   if (got.hello === undefined || document.hidden) return;
-  const deafSince = Date.now() - lastEventAt > SILENCE_MS ? lastEventAt + ahead : null;
+  const deafSince = isDeaf() ? lastEventAt + ahead : null;
   draw(got, { now: now(), sample: sample(), deafSince });
   for (const input of loadInputs()) input.checked = input.value === got.load;
 }
 
 function frame(): void {
-  if (!document.hidden) record(got, now(), sample());
+  if (!document.hidden) record(got, now(), sample(), !isDeaf());
   drawNow();
 }
 

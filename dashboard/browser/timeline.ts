@@ -40,8 +40,9 @@ function railsOf({ shards }: Received): Column['rails'] {
 /**
  * Adds a timeline column. The demo website can go back in time, so later columns are dropped first.
  * @param sample the test clients' traffic, or null if it is unknown
+ * @param isCurrent false while the event stream is silent
  */
-export function record(got: Received, at: number, sample: Sample | null): void {
+export function record(got: Received, at: number, sample: Sample | null, isCurrent = true): void {
   while ((columns.at(-1)?.at ?? 0) > at) columns.pop();
   const { verdict, load, gateway, connections, isDatabaseOnly } = got;
   columns.push({
@@ -52,7 +53,7 @@ export function record(got: Received, at: number, sample: Sample | null): void {
     isBlank: sample === null && load !== 'off' && !isDatabaseOnly,
     waiting: gateway?.waiting ?? 0,
     failed: (verdict?.failed ?? 0) + (verdict?.endedWithEdge ?? 0),
-    rails: railsOf(got),
+    rails: isCurrent ? railsOf(got) : {},
   });
   marks = [];
   if (columns.length > KEPT) columns.shift();
