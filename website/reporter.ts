@@ -5,6 +5,7 @@ import { factsOf } from '../dashboard/server/facts.ts';
 import { changeOf, logOf } from '../dashboard/server/log.ts';
 import { headlineOf } from '../platform/status/headline.ts';
 import { lastFailoverIn } from '../platform/status/history.ts';
+import { memberFacts } from '../platform/status/member-facts.ts';
 import type { About } from '../proof/simulation/model.ts';
 import type { Simulation } from '../proof/simulation/run.ts';
 import { describeFault, type FaultKind, type Schedule } from '../proof/simulation/schedule.ts';
@@ -104,6 +105,9 @@ export class Reporter {
     const view = {
       // The operator takes that time from the real clock.
       headline: { ...headlineOf(status), since: undefined },
+      notes:
+        operator?.members.map((one) => `${one.name}: ${memberFacts(one, operator).join('; ')}`) ??
+        [],
       parts: partsOf(this.#simulation, operator),
       lastFailover: lastFailover && changeOf(lastFailover),
     };
