@@ -27,7 +27,9 @@ export function withRestic(spec: ProcessSpec): ProcessSpec {
     ...spec,
     recovery,
     async launch(signal) {
-      await findRestic({ cacheDir: CACHE_DIR, report: () => {}, signal });
+      const report = (): void => void (recovery.problem = 'is waiting for the download of restic');
+      await findRestic({ cacheDir: CACHE_DIR, report, signal });
+      recovery.problem = undefined;
       return await spec.launch(signal);
     },
   };
