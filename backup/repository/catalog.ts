@@ -92,6 +92,14 @@ export interface Origin {
   readonly isElsewhere: boolean;
 }
 
+/** A cluster that was declared to have moved to another one. */
+interface Predecessor {
+  readonly origin: Origin;
+  readonly adoptedAt: number;
+  /** Its last upload at that time. */
+  readonly snapshot: string;
+}
+
 /** `archive.json`, which is uploaded together with the binlogs. */
 export interface Catalog {
   readonly format: 1;
@@ -115,8 +123,7 @@ export interface Catalog {
   readonly installation?: readonly SettingsRecord[];
   /** Set while this cluster counts as a copy. */
   readonly origin?: Origin | undefined;
-  /** The clusters that were declared to have moved here, each with its last upload at that time. */
-  readonly predecessors?: readonly { readonly origin: Origin; readonly snapshot: string }[];
+  readonly predecessors?: readonly Predecessor[];
 }
 
 /** Returns the settings with which to replay a binlog, if they were recorded. */
@@ -319,8 +326,17 @@ export const RETENTION = { days: 7, weeks: 4 } as const;
 
 const DAY_MS = 24 * 3600 * 1000;
 
-const dayOf = ({ takenAt }: Copy): number => Math.floor(takenAt / DAY_MS);
-const weekOf = (copy: Copy): number => Math.floor(dayOf(copy) / 7);
+type Dated = Pick<Copy, 'takenAt'>;
+
+const dayOf = ({ takenAt }: Dated): number => Math.floor(takenAt / DAY_MS);
+const weekOf = (copy: Dated): number => Math.floor(dayOf(copy) / 7);
+
+/** Whether all the days and weeks that the retention covers are later than those of a time. */
+export function isBeyondRetention(takenAt: number, { copies }: Catalog): boolean {
+  const later = (period: typeof dayOf): number =>
+    new Set(copies.map(period).filter((one) => one > period({ takenAt }))).size;
+  return later(dayOf) > RETENTION.days && later(weekOf) >= RETENTION.weeks;
+}
 
 /**
  * Returns the full backups of the last day and the `RETENTION.days` days before it, not counting days

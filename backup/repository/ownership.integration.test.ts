@@ -25,7 +25,7 @@ import { Uploader } from './uploader.ts';
 const LIMIT = { timeout: 120_000 };
 const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
 
-const WEEK_MS = 7 * 24 * 3600 * 1000;
+const inWeeks = (weeks: number): number => Date.now() + weeks * 7 * 24 * 3600 * 1000;
 
 async function setUp(t: TestContext, location = 'restic') {
   const root = temporaryDirectory('holdfast-fork-');
@@ -122,7 +122,7 @@ slowTest('a declared move takes over the backups, and expires them', LIMIT, asyn
   const { repository, forks, start, cluster, copy, chosen } = await setUp(t);
   copy('moved');
   const moved = start('moved');
-  await moved.backUp(...[1, 2, 3, 4, 5, 6, 7].map((week) => week * WEEK_MS));
+  await moved.backUp(...[1, 2, 3, 4, 5, 6, 7].map(inWeeks));
   const own = moved.archive.catalog.cluster;
   await assert.rejects(chosen('newest'), /Choose the cluster.*which is a copy of the cluster/);
   const adopt = async (): Promise<void> => {
@@ -136,13 +136,29 @@ slowTest('a declared move takes over the backups, and expires them', LIMIT, asyn
 
   // The original's return cancels the declaration, so its backups do not expire.
   await start('production').upload(2);
-  await moved.backUp(8 * WEEK_MS);
+  await moved.backUp(inWeeks(8));
   await moved.uploader.prune(t.signal);
   assert.match(moved.uploader.notice, /a copy of/);
   await assert.rejects(chosen('newest'), /Choose the cluster/);
   await adopt();
   const hosts = new Set((await repository.snapshots()).map(({ hostname }) => hostname));
   assert.deepEqual([forks, [...hosts]], [['moved'], [own]]);
+});
+
+slowTest('an adoption by a long-running copy deletes nothing at once', LIMIT, async (t) => {
+  const { repository, start, production, copy, chosen, cluster } = await setUp(t);
+  copy('staging');
+  const staging = start('staging');
+  await staging.upload(66);
+  const times = [-8, -7, -6, -5, -4, -3, -2, -1, 0].map(inWeeks);
+  // The original's backup of today precedes the copy's.
+  const snapshot = await production.backUp(Math.max(...times) - 1);
+  await staging.backUp(...times);
+  await staging.uploader.adopt();
+  await staging.upload(67);
+  await staging.uploader.prune(t.signal);
+  assert.equal(await repository.read(snapshot, 'table'), 'rows');
+  assert.equal(await chosen('newest', cluster), cluster);
 });
 
 slowTest(

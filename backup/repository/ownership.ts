@@ -4,7 +4,7 @@ import { Lineage } from './lineage.ts';
 import { podNamespace, travelsWith } from './place.ts';
 import type { Repository } from './repository.ts';
 import { LockedError } from './restic-errors.ts';
-import { afterMove, hasExpired, originOf, originText, predecessorsOf } from './succession.ts';
+import { afterMove, expiredOf, originOf, originText } from './succession.ts';
 
 export interface OwnershipOptions {
   readonly archive: Archive;
@@ -126,11 +126,8 @@ export class Ownership {
     if (origin === undefined && predecessors.length === 0) return [];
     const all = await repository.archived();
     archive.note({ origin: originOf(archive.catalog, all) });
-    const expired = predecessorsOf(archive.catalog, all).filter(({ catalog }) =>
-      hasExpired(catalog, uploaded),
-    );
     const ids: string[] = [];
-    for (const { catalog, snapshot } of expired) {
+    for (const { catalog, snapshot } of expiredOf(uploaded, all)) {
       const found = await repository.snapshots(['--host', catalog.cluster]);
       // A newer snapshot means that it is running again. The last upload identifies the predecessor
       // after an interruption, so it goes last.

@@ -1,4 +1,4 @@
-import { type Catalog, copiesToKeep, type Origin, timeText } from './catalog.ts';
+import { type Catalog, isBeyondRetention, type Origin, timeText } from './catalog.ts';
 import type { Archived } from './repository.ts';
 
 /*
@@ -54,17 +54,20 @@ export function afterMove(
   const kept = (catalog.predecessors ?? []).filter((one) => one.origin.cluster !== origin.cluster);
   if (original === undefined) return { origin: undefined, predecessors: kept };
   const { snapshot, catalog: earlier } = original;
+  const adopted = { origin, adoptedAt: Date.now(), snapshot };
   return {
     origin: earlier.origin,
-    predecessors: [...kept, { origin, snapshot }, ...(earlier.predecessors ?? [])],
+    predecessors: [...kept, adopted, ...(earlier.predecessors ?? [])],
   };
 }
 
-/** Whether the retention would keep none of a predecessor's full backups, if they were the successor's. */
-export function hasExpired(predecessor: Catalog, successor: Catalog): boolean {
-  const copies = [...predecessor.copies, ...successor.copies].toSorted(
-    (a, b) => a.takenAt - b.takenAt,
-  );
-  const kept = copiesToKeep({ ...successor, copies });
-  return successor.copies.length > 0 && !predecessor.copies.some((copy) => kept.includes(copy));
+/**
+ * The predecessors whose backups have expired. The retention counts from the adoption, which leaves
+ * time to notice a mistaken one.
+ * @param uploaded the successor's catalog that a restore would find
+ */
+export function expiredOf(uploaded: Catalog, all: readonly Archived[]): readonly Archived[] {
+  const { predecessors = [] } = uploaded;
+  const expired = predecessors.filter(({ adoptedAt }) => isBeyondRetention(adoptedAt, uploaded));
+  return predecessorsOf({ ...uploaded, predecessors: expired }, all);
 }
