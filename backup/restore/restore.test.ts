@@ -53,8 +53,28 @@ test('a restore selects a copy only by name, and follows a declared move', async
   assert.equal(await chosen([SHOP, staging], { at: DAY }), 'shop');
   assert.equal(await chosen([SHOP, staging], 'newest', 'staging'), 'staging');
 
-  const moved = { ...installation('moved', 2), predecessors: [{ origin, snapshot: 'shop' }] };
+  const predecessors = [{ origin, snapshot: 'shop', adoptedAt: DAY }];
+  const moved = { ...installation('moved', 2), predecessors };
   assert.equal(await chosen([SHOP, moved], 'newest'), 'moved');
   assert.equal(await chosen([SHOP, moved], { at: DAY }, 'moved'), 'shop');
   await assert.rejects(chosen([SHOP, moved, staging], 'newest'), /has moved to the cluster moved/);
+});
+
+test('a restore of the latest state does not pass over a newer cluster without a full backup', async () => {
+  const archiving = (until: number): Catalog => ({
+    ...installation('moved', 0),
+    copies: [],
+    sections: [{ before: '', files: [], until }],
+  });
+  const refusal = /Choose the cluster.*moved \(no full backup\)/;
+  await assert.rejects(chosen([SHOP, archiving(2 * DAY)], 'newest'), refusal);
+  assert.equal(await chosen([SHOP, archiving(2 * DAY)], 'newest', 'shop'), 'shop');
+  assert.equal(await chosen([SHOP, archiving(2 * DAY)], { at: DAY }), 'shop');
+  assert.equal(await chosen([SHOP, archiving(DAY / 2)], 'newest'), 'shop');
+
+  const origin = { cluster: 'shop', at: DAY, isElsewhere: true };
+  const predecessors = [{ origin, snapshot: 'shop', adoptedAt: DAY }];
+  const moved = { ...archiving(2 * DAY), predecessors };
+  await assert.rejects(chosen([SHOP, moved], 'newest'), refusal);
+  await assert.rejects(chosen([SHOP, moved], 'newest', 'moved'), refusal);
 });

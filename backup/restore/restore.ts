@@ -129,21 +129,31 @@ function choose(found: readonly Archived[], cluster: string | undefined, target:
   }
   const own = found.find(({ catalog }) => catalog.cluster === cluster);
   const history = own === undefined ? [] : [own, ...predecessorsOf(own.catalog, found)];
-  const named = all.filter((one) => cluster === undefined || history.includes(one));
+  const eligible = cluster === undefined ? found : history;
+  const named = all.filter((one) => eligible.includes(one));
   const able = named.filter(({ catalog }) => plansFor(catalog, target).length > 0);
   // A single cluster is selected even if its backups do not cover the recovery target. The caller
   // can then report which time ranges are restorable.
   const [only, ...others] = withoutMoved(able.length > 0 ? able : named);
   const isClear = only && (cluster !== undefined || originOf(only.catalog, found) === undefined);
-  if (isClear && others.length === 0) return only;
-  const each = all.map((one) =>
-    [`${one.catalog.cluster} (${momentsOf(one)})`, ...relationsOf(one, found)].join(', which is '),
-  );
+  const isOutdated = only && only !== own && target === 'newest' && hasNewer(only, eligible);
+  if (isClear && !isOutdated && others.length === 0) return only;
+  const each = found.map((one) => {
+    const moments = one.catalog.copies.length > 0 ? momentsOf(one) : 'no full backup';
+    return [`${one.catalog.cluster} (${moments})`, ...relationsOf(one, found)].join(', which is ');
+  });
   throw new UsageError(
     'Choose the cluster to restore with --cluster (on Kubernetes, restore.cluster). The ' +
       `repository contains: ${each.join('; ')}.`,
   );
 }
+
+/** Whether a cluster that cannot be restored, for lack of a full backup, was running later. */
+const hasNewer = ({ catalog }: Archived, others: readonly Archived[]): boolean =>
+  others.some(
+    ({ catalog: { copies, sections } }) =>
+      copies.length === 0 && sections.some(({ until }) => until > (latestOf(catalog) ?? 0)),
+  );
 
 const momentsOf = ({ catalog }: Archived): string => rangesOf(catalog).map(rangeText).join(', ');
 
