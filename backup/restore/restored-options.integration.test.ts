@@ -1,10 +1,17 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { CACHE_DIR } from '../../common/paths.ts';
 import { startCli, stdoutOf } from '../../harness/cli.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
 import { set, TestStack } from '../../harness/testing/stack.ts';
+import { findMysql } from '../../platform/local/programs/programs.ts';
+import { defaultZoneStatements } from '../../servers/mysql/default-time-zone.ts';
+import { memberDirectory, runOnFiles } from '../../servers/mysql/files.ts';
+import { makeData } from '../../servers/mysql/initialize.ts';
 import { slowTest } from '../../testing/tiers.ts';
+import { startPrivateMysqld } from '../private-mysqld.ts';
+import { keepOptions } from './restored-options.ts';
 
 const ORIGINAL = [
   'sql_mode=ANSI_QUOTES',
@@ -68,5 +75,34 @@ slowTest(
     );
     await third.healthy();
     await third.assertEverywhere(VARIABLES, ['NO_ZERO_DATE +02:00 utf8mb4_bin 2 0']);
+  },
+);
+
+slowTest(
+  "the table's file has only the latest options, whole, in any default row format",
+  { timeout: 180_000 },
+  async (t) => {
+    const { signal } = t;
+    const { mysqld } = await findMysql({ cacheDir: CACHE_DIR, report: () => undefined });
+    const directory = memberDirectory(temporaryDirectory('holdfast-options-'));
+    await makeData(directory.data, { mysqld, lowerCaseNames: false, signal });
+    const settings = { innodb_default_row_format: 'compact' };
+    const server = await startPrivateMysqld({ mysqld, directory, settings, signal });
+    t.after(server.kill);
+    await server.query('CREATE DATABASE holdfast_operator');
+    await keepOptions(server, { 'mysql.config.sql_mode': 'ANSI' });
+    const padding = 'é'.repeat(1500);
+    await keepOptions(server, {
+      'mysql.config.loose_sql_mode': '',
+      'mysql.config.default_time_zone': 'America/New_York',
+      'mysql.config.init_connect': `SET @a = "#  \\${padding}\u2028'"`,
+    });
+    await server.stop();
+    const { lines } = await runOnFiles(directory, "restored_options ''; restored_zone ''");
+    assert.deepEqual(lines, [
+      `loose_init_connect = "SET @a = \\"#  \\\\${padding}\u2028'\\""`,
+      'loose_sql_mode = ""',
+      ...defaultZoneStatements({ default_time_zone: 'America/New_York' }).split('\n'),
+    ]);
   },
 );

@@ -53,8 +53,8 @@ export function notOverridden(
 /** The lines for files.sh. A later MySQL series may lack an option, which must not stop mysqld. */
 export const startupText = (options: RestoredOptions): string =>
   '\n' +
-  renderOptions(options).replaceAll(/^(?=.)/gm, 'holdfast-option loose_') +
-  defaultZoneStatements(options).replaceAll(/^(?=.)/gm, 'holdfast-zone ') +
+  renderOptions(options).replaceAll(/[^\n]+/g, 'holdfast-option loose_$&') +
+  defaultZoneStatements(options).replaceAll(/[^\n]+/g, 'holdfast-zone $&') +
   '\n';
 
 /**
@@ -79,9 +79,9 @@ export async function keepOptions(
   // An updated row would leave its old text in the table's file.
   await query(`DROP TABLE IF EXISTS ${TABLE}`);
   if (Object.keys(options).length === 0) return options;
-  await query(
-    `CREATE TABLE ${TABLE} (id INT PRIMARY KEY, options JSON NOT NULL, startup BLOB NOT NULL)`,
-  );
+  // Other row formats split a long value after 768 bytes.
+  await query(`CREATE TABLE ${TABLE}
+    (id INT PRIMARY KEY, options JSON NOT NULL, startup BLOB NOT NULL) ROW_FORMAT = DYNAMIC`);
   const values = [JSON.stringify(options), Buffer.from(startupText(options))];
   await query(`INSERT INTO ${TABLE} VALUES (1, ?, ?)`, values);
   return options;

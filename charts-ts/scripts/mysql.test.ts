@@ -72,6 +72,8 @@ test("a pod starts with a restored backup's options, and mysql.config overrides 
   assert.deepEqual(await linesWith({ MYSQL_DEFAULT_ZONE_SQL: zone }), [...restored, zone]);
   const own = ['character_set_server = "latin1"', 'default_time_zone = "+01:00"', 'sql_mode = ""'];
   assert.deepEqual(await linesWith({ MYSQL_OPTIONS: own.join('\n') }), [restored[1], ...own]);
+  const mention = 'init_connect = "SET collation_connection = @@collation_server"';
+  assert.deepEqual((await linesWith({ MYSQL_OPTIONS: mention })).slice(0, 2), restored);
 });
 
 for (const victim of ['mysqld', 'the script'] as const) {

@@ -295,16 +295,19 @@ restored_lines() {
 
 # restored_options OPTIONS: prints the lines of my.cnf that precede OPTIONS, those of mysql.config.
 restored_options() {
-  case $1 in
-    # mysqld does not start with a collation of another character set.
-    *character_set_server* | *collation_server*)
-      restored_lines option | sed '/^loose_character_set_server /d; /^loose_collation_server /d' ;;
-    *) restored_lines option ;;
-  esac
+  # mysqld does not start with a collation of another character set.
+  if sets_option "$1" 'character_set_server|collation_server'; then
+    restored_lines option | LC_ALL=C grep -a -v -E '^loose_(character_set|collation)_server ' || true
+  else
+    restored_lines option
+  fi
 }
 
+# sets_option OPTIONS NAMES: whether a line sets an option that matches the regular expression.
+sets_option() { printf '%s\n' "$1" | grep -q -E "^(loose_)?($2) "; }
+
 # restored_zone OPTIONS: prints the statements for a named time zone, unless OPTIONS have an offset.
-restored_zone() { case $1 in *default_time_zone*) ;; *) restored_lines zone ;; esac }
+restored_zone() { sets_option "$1" default_time_zone || restored_lines zone; }
 
 # --- in a pod: lower_case_table_names (see name-case.ts) ---
 
