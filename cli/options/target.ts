@@ -51,6 +51,7 @@ const COMMANDS: Readonly<Record<Scope, readonly string[]>> = {
     'backup',
     'backup list',
     'backup changes',
+    'backup adopt',
     'backup remove',
     'backup repair',
     'restore table',
