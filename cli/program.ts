@@ -68,7 +68,7 @@ function addStack(program: Command): void {
   program
     .command('dashboard')
     .alias('page')
-    .description('Print the link to the dashboard, which shows the cluster and injects faults')
+    .description('Print the link to the dashboard, which can inject faults')
     .argument('[history]', 'replay a recorded drill from its file, drill-reports/….jsonl')
     .option('--read-only', 'only observe: no test load and no faults')
     .option('--port <n>', 'local port of the dashboard (default: any free port)', whole(0, 65_535))
