@@ -23,7 +23,7 @@ interface Scope {
   readonly shard?: number | undefined;
 }
 
-const directoriesIn = ({ data, shard }: Scope): readonly string[] =>
+export const directoriesIn = ({ data, shard }: Scope): readonly string[] =>
   shard === undefined
     ? Array.from({ length: storedShards(data) }, (_, number) => shardDirectory(data, number))
     : [data];

@@ -7,11 +7,12 @@ import type { Exporter } from '../../../maintenance/restore/request.ts';
 import { findMysql } from '../programs/programs.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { uploadLatest } from './commands.ts';
-import { openRepository, workDirectoryOf } from './repository.ts';
+import { openRepository, refuseOtherRepository, workDirectoryOf } from './repository.ts';
 
 /** Restores on a temporary server in the stack's backup directory. */
 export const exporterAt = ({ data }: Where): Exporter =>
   async function* (request, signal) {
+    if (request.cluster === undefined) refuseOtherRepository(data);
     const { repository } = await openRepository(data);
     const { mysqld } = await findMysql({ cacheDir: CACHE_DIR, report: () => {}, signal });
     await uploadLatest(data);

@@ -20,8 +20,8 @@ const textOf = (path: string): string | undefined =>
 export interface Repositories {
   /** The repository of the shard whose data directory was given. */
   readonly repository: Repository;
-  /** The password of shard 0's repository. All shards of a configured repository share it. */
-  readonly password: string;
+  /** The password that all shards of a configured repository share. Undefined for built-in ones. */
+  readonly password: string | undefined;
   readonly ofShard: (shard: number) => Repository;
 }
 
@@ -43,6 +43,21 @@ function isBuiltIn(root: string, { backupRepository }: LocalConfig): boolean {
   if (usesBuiltIn(root)) return true;
   const isSelected = process.env['BACKUP_REPOSITORY'] === '' || lastConfigured(root) === undefined;
   return isSelected && existsSync(builtInPaths(pathsIn(root).backup).directory);
+}
+
+/**
+ * Refuses a configured repository for a stack that backs up to its built-in one, because the former
+ * has older data, or another installation's.
+ * @throws UsageError
+ */
+export function refuseOtherRepository(dataDir: string): void {
+  const root = rootOf(dataDir, shardIn(dataDir));
+  if (!usesBuiltIn(root) || loadLocalConfig().backupRepository === undefined) return;
+  throw new UsageError(
+    `${root} backs up to its built-in repository, but backup.repository names another one. ` +
+      'To restore from the built-in one, put BACKUP_REPOSITORY= before the command. To restore ' +
+      'from the other, add --cluster ID; npx holdfast backup list shows the IDs.',
+  );
 }
 
 /** The directory with the local binlog archive of the repository that {@link openRepository} opens. */
@@ -105,10 +120,12 @@ export async function openRepository(
 ): Promise<Repositories> {
   const config = localConfig();
   const root = rootOf(dataDir, shard);
-  const accessTo = isBuiltIn(root, config) ? builtInAccess(root) : configuredAccess(root, config);
+  const isConfigured = !isBuiltIn(root, config);
+  const accessTo = isConfigured ? configuredAccess(root, config) : builtInAccess(root);
   const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => {} });
   const cacheDir = join(CACHE_DIR, 'restic');
   const ofShard = (number: number): Repository =>
     new Repository({ restic, ...accessTo(number), cacheDir });
-  return { repository: ofShard(shard), password: accessTo(0).password, ofShard };
+  const password = isConfigured ? accessTo(0).password : undefined;
+  return { repository: ofShard(shard), password, ofShard };
 }

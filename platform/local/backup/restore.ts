@@ -14,7 +14,7 @@ import {
 } from '../../../backup/restore/restore.ts';
 import { settingsReport } from '../../../backup/restore/settings-report.ts';
 import { Problem } from '../../../common/errors/problem.ts';
-import { CACHE_DIR } from '../../../common/paths.ts';
+import { CACHE_DIR, WORK_DIR } from '../../../common/paths.ts';
 import { EXIT, print, UsageError } from '../../../common/terminal/command.ts';
 import { progressDisplay } from '../../../common/terminal/display.ts';
 import { type MemberDirectory, memberDirectory } from '../../../servers/mysql/files.ts';
@@ -23,9 +23,10 @@ import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { loadLocalConfig } from '../stack/config.ts';
 import { backupPassword, openDataDirectory, readSecrets } from '../stack/data-directory.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
-import { uploadLatest } from './commands.ts';
+import { directoriesIn, uploadLatest } from './commands.ts';
 import { destinationAt } from './destination.ts';
-import { openRepository } from './repository.ts';
+import { lastConfigured } from './in-use.ts';
+import { openRepository, refuseOtherRepository } from './repository.ts';
 import {
   type ShardSource,
   announcedShards,
@@ -70,9 +71,12 @@ export async function restore(options: Options): Promise<number> {
   const { partial, publish } = destinationAt(data);
   const target = targetOf(options);
   refuseGtid(target, storedShards(of));
+  // The default of `--of` may be a stack that has nothing to do with the configured repository.
+  const isOriginal = of !== join(WORK_DIR, '.data') || lastConfigured(of) !== undefined;
+  if (cluster === undefined && isOriginal) refuseOtherRepository(of);
   const repositories = await openRepository(of);
   const clusters = cluster?.split(',').map((id) => id.trim()) ?? [];
-  await uploadLatest(of);
+  await Promise.all(directoriesIn({ data: of }).map(uploadLatest));
   const notes: string[] = [];
   const first = await findRestore(repositories.repository, target, clusters[0]);
   if (cluster === undefined) await refuseFork(first, of);
@@ -172,7 +176,7 @@ async function restoreShard(
         announced = await announcedShards(server, shard);
       },
     });
-    backupPassword(secrets, repositories.password);
+    if (repositories.password !== undefined) backupPassword(secrets, repositories.password);
     progress.done('restore', reached);
     return announced;
   } finally {
