@@ -36,6 +36,8 @@ const POLL_MS = 1000;
 const SPACE_MS = 3000;
 /** The timeout for the final upload at shutdown. */
 const LAST_UPLOAD_MS = 8000;
+/** How long a new built-in repository leaves the CPU to an installation that is starting. */
+const FIRST_START_MS = 8000;
 const DAY_MS = 24 * 3600 * 1000;
 /** The interval between full backups. */
 const COPY_EVERY_MS = DAY_MS;
@@ -122,10 +124,13 @@ export class Archiver {
     const left = rm(this.#copyDirectory, { recursive: true, force: true });
     this.#cleared = left.catch(() => undefined);
     this.#settle('copy', this.#retries.killedProblem);
+    const isNew = this.#quota !== undefined && this.#archive.catalog.copies.length === 0;
+    const { signal } = this.#over;
+    const due = sleep(isNew ? FIRST_START_MS : 0, undefined, { signal }).catch(() => undefined);
     this.#running = Promise.all([
       this.#repeat(POLL_MS, () => this.#look()),
-      this.#repeat(this.#options.uploadMs, () => this.upload()),
-      this.#repeat(POLL_MS, () => this.#maintain()),
+      due.then(() => this.#repeat(this.#options.uploadMs, () => this.upload())),
+      due.then(() => this.#repeat(POLL_MS, () => this.#maintain())),
     ]);
     // A shutdown does not wait for this loop, which a network file system can block.
     void this.#repeat(SPACE_MS, () =>

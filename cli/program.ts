@@ -106,7 +106,7 @@ function addStack(program: Command): void {
     .action(does(async () => (await import('./operations/passwords.ts')).change));
   program
     .command('reset')
-    .description('Delete all data of a stopped local installation')
+    .description('Delete the data and built-in backups of a stopped stack')
     .option('-y, --yes', 'do not prompt for confirmation')
     .action(does(async () => (await import('../platform/local/commands/reset.ts')).reset));
   addUninstallCommand(program);
