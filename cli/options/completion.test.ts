@@ -22,7 +22,7 @@ test("completes a command's arguments, options and option values", async () => {
   assert.deepEqual(await complete('drill', 'mysql-primary-k'), ['mysql-primary-kill']);
   assert.deepEqual(await complete('status', '--j'), ['--json']);
   assert.deepEqual(await complete('status', '--target', ''), ['local', 'kubernetes']);
-  assert.deepEqual(await complete('backup', ''), ['list', 'changes', 'remove', 'repair']);
+  assert.deepEqual(await complete('backup', ''), ['list', 'changes', 'adopt', 'remove', 'repair']);
   assert.deepEqual(await complete('backup', 'changes', '--f'), ['--from']);
   assert.deepEqual(await complete('measure', 'st'), ['stack']);
 });
