@@ -93,7 +93,7 @@ export class OnKubernetes implements Platform {
     this.#leader = pods.find(({ metadata }) => metadata.name === leader?.name);
     for (const [name, struck] of this.#struck) {
       const slot = this.#slots.find((one) => one.name === name);
-      if (slot === undefined || hasRecovered(slot, struck)) this.#mended(name);
+      if (slot === undefined || hasRecovered(slot, struck)) this.#noteRecovery(name);
     }
     const cards = this.#slots.map((slot) => this.#cardOf(slot));
     return { status, cards, isBypassed: virtualUrl === undefined };
@@ -133,7 +133,7 @@ export class OnKubernetes implements Platform {
         this.#options.edgeBroken(behindVirtualIp(virtualUrl, fromMs, sharedNow()));
       }
     } catch (error) {
-      this.#mended(name);
+      this.#noteRecovery(name);
       throw error;
     }
   };
@@ -144,7 +144,7 @@ export class OnKubernetes implements Platform {
     if (cuts.has(pod)) await cuts.mend(pod, AbortSignal.timeout(STRIKE_MS));
     else await this.#signal(name, 'CONT');
     await this.#keepalived.resume(name);
-    this.#mended(name);
+    this.#noteRecovery(name);
   };
 
   readonly placeOf = (name: string): string => {
@@ -199,7 +199,7 @@ export class OnKubernetes implements Platform {
   }
 
   /** Clears the record of an injected fault once it has ended. */
-  #mended(name: string): void {
+  #noteRecovery(name: string): void {
     const broken = this.#struck.get(name)?.broken;
     if (broken !== undefined) this.#options.edgeBroken({ ...broken, untilMs: sharedNow() });
     this.#struck.delete(name);
