@@ -26,22 +26,22 @@ ENV NODE_ENV=production
 WORKDIR /holdfast
 COPY --from=packages /node /usr/local/bin/node
 COPY --from=packages /holdfast/node_modules node_modules
-COPY package.json ./
+COPY package.json run.ts ./
 COPY common common
 COPY config config
 COPY servers servers
 COPY operator operator
 # As in the main image below. Without settings the agent ends as soon as it is loaded.
 ENV NODE_COMPILE_CACHE=/holdfast/compiled
-RUN timeout -s KILL 60 node --max-semi-space-size=1 operator/virtual-ip/main.ts 2>&1 | grep -q 'NODE_NAME is not set'
-CMD ["node", "operator/virtual-ip/main.ts"]
+RUN timeout -s KILL 60 node --max-semi-space-size=1 run.ts virtual-ip 2>&1 | grep -q 'NODE_NAME is not set'
+CMD ["node", "run.ts", "virtual-ip"]
 
 FROM node:24-slim
 ENV NODE_ENV=production
 WORKDIR /holdfast
 COPY --from=packages /node /usr/local/bin/node
 COPY --from=packages /holdfast/node_modules node_modules
-COPY package.json ./
+COPY package.json run.ts ./
 COPY common common
 COPY mysql-client mysql-client
 COPY service service
@@ -65,16 +65,16 @@ ENV NODE_COMPILE_CACHE=/holdfast/compiled
 # Each UID has its own cache, and the sync proxy runs with that of mysqld.
 # Node can deadlock in process.exit() while it compiles in the background, hence the timeouts.
 USER 999
-RUN timeout -s KILL 60 node --max-semi-space-size=1 --optimize-for-size servers/sync-proxy/main.ts 2>&1 | grep 'MYSQL_MEMBER is not set'
+RUN timeout -s KILL 60 node --max-semi-space-size=1 --optimize-for-size run.ts sync-proxy 2>&1 | grep 'MYSQL_MEMBER is not set'
 USER 1000
 RUN warm() { timeout -s KILL 60 "$@"; }; \
-  warm node service/main.ts 2>/dev/null; warm node service/migrate.ts 2>/dev/null; \
-  warm node --max-semi-space-size=4 gateway/main.ts 2>/dev/null; warm node gateway/install-process.ts 2>/dev/null; \
-  warm node --max-semi-space-size=4 --max-old-space-size=144 operator/main.ts 2>/dev/null; \
-  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 platform/kubernetes/maintenance-process.ts 2>/dev/null; \
-  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=192 platform/kubernetes/controller-process.ts 2>/dev/null; \
+  warm node run.ts service 2>/dev/null; warm node run.ts migrate-schema 2>/dev/null; \
+  warm node --max-semi-space-size=4 run.ts gateway 2>/dev/null; warm node run.ts install-procedures 2>/dev/null; \
+  warm node --max-semi-space-size=4 --max-old-space-size=144 run.ts operator 2>/dev/null; \
+  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 run.ts maintenance 2>/dev/null; \
+  warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=192 run.ts controller 2>/dev/null; \
   node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 -e "require('@kubernetes/client-node')" \
   && node --max-semi-space-size=4 --max-old-space-size=144 -e "require('@kubernetes/client-node'); import('./operator/kubernetes/host.ts')" \
   && KUBECONFIG=/dev/null timeout -s KILL 60 holdfast status 2>&1 | grep 'No Kubernetes cluster is configured'
 # Without npm or a shell in between, so that SIGTERM reaches Node.
-CMD ["node", "service/main.ts"]
+CMD ["node", "run.ts", "service"]

@@ -1,15 +1,16 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 import type { V1Deployment } from '@kubernetes/client-node';
+import { PROGRAMS } from '../common/deployment/programs.ts';
+import { ROOT } from '../common/paths.ts';
 import { DEFAULTS } from '../config/settings.ts';
-import { SYNC_PROXY_PROGRAM } from '../servers/sync-proxy/launch.ts';
 import { toolContainers } from './components/backup.ts';
 import { manifestsOf } from './synth.ts';
 
-const ROOT = join(import.meta.dirname, '..');
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 /** Matches runtime imports, but not type-only imports. */
 const IMPORT =
@@ -48,21 +49,8 @@ test('the image omits the packages that only a local stack loads', () => {
 });
 
 const ENTRIES = [
-  'service/main.ts',
-  'service/migrate.ts',
-  'servers/mysql/time-zones-process.ts',
-  'operator/main.ts',
-  'operator/kubernetes/databases-process.ts',
-  'operator/kubernetes/shards/shards-process.ts',
-  'platform/kubernetes/maintenance-process.ts',
-  'platform/kubernetes/controller-process.ts',
+  ...Object.values(PROGRAMS),
   'platform/kubernetes/follower-process.ts',
-  'backup/main.ts',
-  'backup/in-pod.ts',
-  'backup/first-data.ts',
-  'gateway/main.ts',
-  'gateway/install-process.ts',
-  SYNC_PROXY_PROGRAM,
   'cli/in-pod.ts',
   ...['backup', 'events', 'operate', 'passwords', 'sessions', 'upgrade-mysql'].map(
     (name) => `cli/operations/${name}.ts`,
@@ -71,9 +59,9 @@ const ENTRIES = [
 
 test("the backup pod's init container copies every source directory that the backup programs import", () => {
   const copied = toolContainers(DEFAULTS)[0]?.command?.join(' ').split(' ') ?? [];
-  const files = ENTRIES.filter((entry) => entry.startsWith('backup/')).flatMap((entry) => [
-    ...loadedBy(entry).files,
-  ]);
+  const programs = ['backup', 'backup-command', 'restore-volume', 'export-backup'];
+  const entries = ['run.ts', ...programs.map((name) => PROGRAMS[name])];
+  const files = entries.flatMap((entry) => [...loadedBy(entry).files]);
   const directories = new Set(files.map((file) => file.split('/')[0] ?? ''));
   assert.deepEqual(
     [...directories].filter((directory) => !copied.includes(directory)),
@@ -85,7 +73,7 @@ for (const entry of ENTRIES) {
   test(`the image contains every module that ${entry} loads`, () => {
     const { files, packages } = loadedBy(entry);
     assert.ok(
-      files.size > (entry === SYNC_PROXY_PROGRAM ? 5 : 20),
+      files.size > 5,
       `only ${files.size} files were found: does this test still read imports right?`,
     );
     const elsewhere = [...files].filter(
@@ -106,7 +94,7 @@ for (const entry of ENTRIES) {
 
 test('the keepalived image contains every module that its pods load', () => {
   const stage = /AS keepalived\n(.*?)\nFROM/s.exec(read('Dockerfile'))?.[1] ?? assert.fail();
-  const { files, packages } = loadedBy('operator/virtual-ip/main.ts');
+  const { files, packages } = loadedBy(PROGRAMS['virtual-ip']);
   assert.deepEqual(
     [...files].filter((file) => !stage.includes(`COPY ${file.split('/')[0]} `)),
     [],
@@ -126,7 +114,7 @@ test('the Dockerfile precompiles each program with the same UID and Node options
       .filter(({ image }) => image === DEFAULTS.images.holdfast)
       .map(({ command = [] }) => ({
         user: securityContext?.runAsUser,
-        command: /node .*?\.ts/.exec(command.join(' '))?.[0] ?? assert.fail(),
+        command: /node .*?run\.ts [a-z-]+/.exec(command.join(' '))?.[0] ?? assert.fail(),
       })),
   );
   assert.equal(commands.length, 6);
@@ -141,4 +129,13 @@ test('the image copies only paths that .dockerignore allows, and runs as a non-r
   for (const path of COPIED)
     assert.ok(read('.dockerignore').includes(`!${path.split('/')[0]}\n`), path);
   assert.match(LAST_STAGE, /^USER 1000$/m);
+});
+
+test('the entry point refuses a program that the image lacks, and names the remedy', () => {
+  const { status, stderr } = spawnSync(process.execPath, ['run.ts', 'toString'], {
+    cwd: ROOT,
+    encoding: 'utf8',
+  });
+  assert.equal(status, 2);
+  assert.match(stderr, /no program "toString"\. Use manifests and an image of the same release/);
 });

@@ -59,8 +59,7 @@ export const LOOKUP_THREADS = variable('UV_THREADPOOL_SIZE', 16);
  * The Node command for programs with a small heap. V8's default limits would let garbage
  * accumulate.
  */
-export const SMALL_NODE = [
-  'node',
+export const SMALL_HEAP = [
   '--max-semi-space-size=1',
   '--optimize-for-size',
   '--max-old-space-size=96',

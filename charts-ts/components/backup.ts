@@ -15,6 +15,7 @@ import {
   PORTS,
   STATE_CONFIG_MAP,
 } from '../../common/deployment/kubernetes.ts';
+import { commandOf } from '../../common/deployment/programs.ts';
 import { USERS } from '../../common/names.ts';
 import { backupMode, builtInMiBInPod } from '../../config/sections/backup.ts';
 import type { Settings } from '../../config/settings.ts';
@@ -147,7 +148,7 @@ export function toolContainers(settings: Settings): V1Container[] {
     copying(
       'copy-node',
       'holdfast',
-      '/usr/local/bin/node package.json node_modules backup common config servers mysql-client operator migrate maintenance',
+      '/usr/local/bin/node package.json run.ts node_modules backup common config servers mysql-client operator migrate maintenance',
     ),
     copying('copy-restic', 'restic', '/usr/bin/restic /etc/ssl/certs/ca-certificates.crt'),
   ];
@@ -190,7 +191,7 @@ function podOf(settings: Settings): V1PodSpec {
   const isBuiltIn = backupMode(settings) === 'built-in';
   const container = toolUser(settings, settings.backup.resources, {
     name: 'backup',
-    ...listening(['node', 'backup/main.ts'], environmentOf(settings)),
+    ...listening(commandOf('backup'), environmentOf(settings)),
     volumeMounts: [{ name: 'archive', mountPath: '/var/lib/backup' }, IDENTITY_MOUNT],
     ports: [{ name: 'backup', containerPort: PORTS.backup }],
     readinessProbe: httpProbe('/healthz', 'backup', { periodSeconds: 5, timeoutSeconds: 3 }),
@@ -250,7 +251,7 @@ export function restoring(
   if (repository === '') return { initContainers: [], volumes: [] };
   const container = toolUser(settings, mysql.resources, {
     name: 'restore',
-    command: ['node', 'backup/first-data.ts'],
+    command: commandOf('restore-volume'),
     env: [
       podVariable('NAME', 'metadata.name'),
       variable('VOLUME', data.mountPath),

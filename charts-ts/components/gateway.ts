@@ -7,6 +7,7 @@ import type {
 } from '@kubernetes/client-node';
 import { SETTINGS_VARIABLE } from '../../common/deployment/gateway-settings.ts';
 import { PORTS, TLS_FILES } from '../../common/deployment/kubernetes.ts';
+import { commandLineOf, commandOf } from '../../common/deployment/programs.ts';
 import { USERS } from '../../common/names.ts';
 import type { Settings } from '../../config/settings.ts';
 import { watchingHosts, withMemberHosts } from '../member-hosts.ts';
@@ -56,7 +57,8 @@ const drainSeconds = ({ gateway }: Settings): number => gateway.holdSeconds + 10
  * pod-index label requires Kubernetes 1.28.
  */
 const START =
-  'export GATEWAY_INDEX="${POD_NAME##*-}"; exec node --max-semi-space-size=4 gateway/main.ts';
+  'export GATEWAY_INDEX="${POD_NAME##*-}"; ' +
+  `exec ${commandLineOf('gateway', ['--max-semi-space-size=4'])}`;
 
 const FOLLOWS_SETTINGS = variable(SETTINGS_VARIABLE, SETTINGS_MOUNT.mountPath);
 
@@ -77,8 +79,7 @@ const installerVariables = (settings: Settings): V1EnvVar[] => [
  */
 export function procedureContainers(settings: Settings): V1Container[] {
   if (settings.mysql.shards === 1) return [];
-  const script =
-    'until node gateway/install-process.ts; do sleep 10; done && exec env -i sleep infinity';
+  const script = `until ${commandLineOf('install-procedures')}; do sleep 10; done && exec env -i sleep infinity`;
   return [
     {
       ...containerBasics(settings, 'holdfast', settings.operator.migrationResources),
@@ -100,7 +101,7 @@ export function procedureContainers(settings: Settings): V1Container[] {
 const installerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.gateway.resources),
   name: 'procedures',
-  command: ['node', 'gateway/install-process.ts'],
+  command: commandOf('install-procedures'),
   env: [...installerVariables(settings), FOLLOWS_SETTINGS],
   terminationMessagePolicy: 'FallbackToLogsOnError',
   volumeMounts: [SETTINGS_MOUNT],

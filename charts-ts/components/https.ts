@@ -1,5 +1,6 @@
 import type { V1Container, V1PodSpec, V1ServicePort } from '@kubernetes/client-node';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
+import { commandOf } from '../../common/deployment/programs.ts';
 import type { Settings } from '../../config/settings.ts';
 import type { TlsSettings } from '../../servers/nginx/tls.ts';
 import { containerBasics, scratch } from '../pods.ts';
@@ -40,9 +41,7 @@ export function withHttps(settings: Settings, pod: Plain<V1PodSpec>): V1PodSpec 
     ...containerBasics(settings, 'holdfast', { cpu: '10m', memory: '128Mi' }),
     name,
     command: [
-      'node',
-      '--max-semi-space-size=1',
-      'servers/nginx/certificate-process.ts',
+      ...commandOf('copy-certificate', ['--max-semi-space-size=1']),
       ...options,
       `${SOURCE.mountPath}/tls.crt`,
       `${SOURCE.mountPath}/tls.key`,

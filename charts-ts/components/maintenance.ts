@@ -12,6 +12,7 @@ import {
   STATE_CONFIG_MAP,
   WORKLOADS,
 } from '../../common/deployment/kubernetes.ts';
+import { commandOf } from '../../common/deployment/programs.ts';
 import { SHARDS_VARIABLE } from '../../common/deployment/shards.ts';
 import { accountKey, secretNameOf } from '../../common/mysql/database-names.ts';
 import { amountOf } from '../../config/quantity.ts';
@@ -24,7 +25,7 @@ import {
   domainVariable,
   podBasics,
   podVariable,
-  SMALL_NODE,
+  SMALL_HEAP,
   variable,
 } from '../pods.ts';
 import { onSecrets, rule } from '../rbac.ts';
@@ -128,7 +129,7 @@ const podOf = (settings: Settings): V1PodSpec => ({
         settings.operator.followerMemoryMiB,
       ),
       name: WORKLOADS.maintenance,
-      command: [...SMALL_NODE, 'platform/kubernetes/maintenance-process.ts'],
+      command: commandOf('maintenance', SMALL_HEAP),
       ports: [{ name: 'metrics', containerPort: PORTS.maintenance }],
       env: environmentOf(settings),
     },

@@ -15,6 +15,7 @@ import {
   VIRTUAL_IP_CONFIG_MAP,
   WORKLOADS,
 } from '../../common/deployment/kubernetes.ts';
+import { commandLineOf, commandOf } from '../../common/deployment/programs.ts';
 import { EXPANDABLE_CLAIMS } from '../../common/deployment/volumes.ts';
 import { USERS } from '../../common/names.ts';
 import type { Settings } from '../../config/settings.ts';
@@ -53,7 +54,7 @@ import { WATCHED_MOUNT, watchedCertificates } from './watched-certificates.ts';
 const USER = 1000;
 
 /** With `--optimize-for-size`, the work of a failover would trigger full garbage collections. */
-const NODE = ['node', '--max-semi-space-size=4', '--max-old-space-size=144'];
+const NODE_OPTIONS = ['--max-semi-space-size=4', '--max-old-space-size=144'];
 
 /**
  * The operator's RBAC permissions in its namespace, explained in docs/reference/rbac.md. The
@@ -112,7 +113,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
 const containerOf = (settings: Settings, variables: readonly V1EnvVar[]): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.operator.resources),
   name: 'operator',
-  ...listening([...NODE, 'operator/main.ts'], [...environmentOf(settings), ...variables]),
+  ...listening(commandOf('operator', NODE_OPTIONS), [...environmentOf(settings), ...variables]),
   ports: [{ name: 'operator', containerPort: PORTS.operator }],
   readinessProbe: httpProbe('/healthz', 'operator', { periodSeconds: 2, timeoutSeconds: 2 }),
   ...healthProbes('operator'),
@@ -125,10 +126,10 @@ const containerOf = (settings: Settings, variables: readonly V1EnvVar[]): V1Cont
 
 const migrationScript = ({ databaseOnly }: Settings, shard?: number): string =>
   [
-    ...(databaseOnly && shard === undefined ? [] : ['node service/migrate.ts']),
+    ...(databaseOnly && shard === undefined ? [] : [commandLineOf('migrate-schema')]),
     // During a holdfast upgrade, loading MySQL's time zone tables fails until the primary has been
     // upgraded too. Retry in a loop, because exiting with an error would restart the container.
-    'until node servers/mysql/time-zones-process.ts; do sleep 10; done',
+    `until ${commandLineOf('load-time-zones')}; do sleep 10; done`,
     'exec env -i sleep infinity',
   ].join(' && ');
 

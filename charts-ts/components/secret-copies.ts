@@ -1,8 +1,6 @@
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
-import { secretNameOf } from '../../common/mysql/database-names.ts';
+import { accountKey, secretNameOf } from '../../common/mysql/database-names.ts';
 import type { Settings } from '../../config/settings.ts';
-import { requestFor } from '../../maintenance/databases/declared.ts';
-import { keyOf } from '../../maintenance/databases/home.ts';
 import type { Manifest } from '../objects.ts';
 import { boundRole, onSecrets } from '../rbac.ts';
 
@@ -24,7 +22,10 @@ export const copyAccess = (
 
 /** {@link copyAccess} for each other namespace that a `copyTo` names. */
 export function secretCopies({ namespace, databases, accounts }: Settings): readonly Manifest[] {
-  const logins = requestFor([...databases, ...accounts]).accounts;
+  const logins = [
+    ...databases.map(({ name, copyTo }) => ({ key: name, copyTo })),
+    ...accounts.map(({ name, copyTo }) => ({ key: accountKey(name), copyTo })),
+  ];
   const targets = new Set(logins.flatMap(({ copyTo = [] }) => copyTo));
   targets.delete(namespace);
   return [...targets].flatMap((target) => {
@@ -32,7 +33,7 @@ export function secretCopies({ namespace, databases, accounts }: Settings): read
     return copyAccess(
       namespace,
       target,
-      copied.map((login) => secretNameOf(keyOf(login))),
+      copied.map(({ key }) => secretNameOf(key)),
     );
   });
 }

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import type { V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
 import { ROOT } from '../../common/paths.ts';
 import { settingsFrom } from '../../config/settings.ts';
-import { SYNC_PROXY_PROGRAM } from '../../servers/sync-proxy/launch.ts';
 import { manifestsOf } from '../synth.ts';
 
 /** The pod templates of a workload, by namespace. */
@@ -43,7 +42,7 @@ test('the sync proxy starts after mysqld, gets no Secret, and mounts the data re
 test('the container sets every variable that the sync proxy requires', () => {
   const { env = [] } = podsOf('mysql', {}).get('holdfast')?.containers[1] ?? {};
   // An unknown member makes the proxy exit after it has read its settings, and before it listens.
-  const { stderr } = spawnSync(process.execPath, [SYNC_PROXY_PROGRAM], {
+  const { stderr } = spawnSync(process.execPath, ['run.ts', 'sync-proxy'], {
     cwd: ROOT,
     env: Object.fromEntries(env.map(({ name, value = 'unknown' }) => [name, value])),
     encoding: 'utf8',

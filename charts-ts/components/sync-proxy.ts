@@ -1,11 +1,12 @@
 import type { V1Container, V1EnvVar, V1HostAlias, V1VolumeMount } from '@kubernetes/client-node';
 import { PORTS, SYNC_PROXY, memberHost, podNames } from '../../common/deployment/kubernetes.ts';
+import { commandOf } from '../../common/deployment/programs.ts';
 import { endpointsText } from '../../common/mysql/members.ts';
 import { SYNC_PROXIES_SETTING } from '../../common/mysql/sync-proxy.ts';
 import { LOOPBACK } from '../../common/names.ts';
 import { amountOf } from '../../config/quantity.ts';
 import type { Settings } from '../../config/settings.ts';
-import { SYNC_PROXY_NODE_OPTIONS, SYNC_PROXY_PROGRAM } from '../../servers/sync-proxy/launch.ts';
+import { SYNC_PROXY_NODE_OPTIONS } from '../../servers/sync-proxy/launch.ts';
 import {
   containerBasics,
   healthProbes,
@@ -74,7 +75,7 @@ export const syncProxyContainer = (
   name: SYNC_PROXY,
   image: settings.images.syncProxy || settings.images.holdfast,
   ...listening(
-    [...AS_CHILD, 'node', ...SYNC_PROXY_NODE_OPTIONS, SYNC_PROXY_PROGRAM],
+    [...AS_CHILD, ...commandOf('sync-proxy', SYNC_PROXY_NODE_OPTIONS)],
     [
       podVariable('MYSQL_MEMBER', 'metadata.name'),
       membersVariable(settings),

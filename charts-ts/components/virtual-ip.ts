@@ -6,6 +6,7 @@ import type {
   V1PodSpec,
 } from '@kubernetes/client-node';
 import { APP, LABELS, PORTS, VIRTUAL_IP_CONFIG_MAP } from '../../common/deployment/kubernetes.ts';
+import { commandOf } from '../../common/deployment/programs.ts';
 import {
   ADDRESS_ANNOTATION,
   KEEPALIVED,
@@ -59,7 +60,7 @@ function containerOf(settings: Settings): V1Container {
   return {
     ...basics,
     name: KEEPALIVED,
-    command: ['node', '--max-semi-space-size=1', 'operator/virtual-ip/main.ts'],
+    command: commandOf('virtual-ip', ['--max-semi-space-size=1']),
     env: [
       variable('VIRTUAL_IP_SETTINGS', JSON.stringify(agent)),
       podVariable('NODE_NAME', 'spec.nodeName'),

@@ -9,6 +9,7 @@ import {
   WEB_READY_SERVICE,
   redisAddresses,
 } from '../../common/deployment/kubernetes.ts';
+import { commandOf } from '../../common/deployment/programs.ts';
 import { API_PATH, CACHE_LAYERS, USERS } from '../../common/names.ts';
 import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
@@ -102,7 +103,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
 const containerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'holdfast', settings.web.resources),
   name: 'web',
-  ...listening(['node', 'service/main.ts'], environmentOf(settings)),
+  ...listening(commandOf('service'), environmentOf(settings)),
   ports: [
     { name: 'web', containerPort: PORTS.web },
     { name: 'metrics', containerPort: PORTS.webMetrics },

@@ -73,7 +73,8 @@ spec:
             - node
             - --max-semi-space-size=4
             - --max-old-space-size=144
-            - operator/main.ts
+            - run.ts
+            - operator
           env:
             - name: POD_IP
               valueFrom:
@@ -205,7 +206,7 @@ spec:
         - command:
             - sh
             - -c
-            - node service/migrate.ts && until node servers/mysql/time-zones-process.ts; do sleep 10; done && exec env -i sleep infinity
+            - node run.ts migrate-schema && until node run.ts load-time-zones; do sleep 10; done && exec env -i sleep infinity
           env:
             - name: MYSQL_MEMBERS
               value: mysql-0=mysql-0.mysql.holdfast.svc.cluster.local:3306/33062,mysql-1=mysql-1.mysql.holdfast.svc.cluster.local:3306/33062,mysql-2=mysql-2.mysql.holdfast.svc.cluster.local:3306/33062
@@ -401,7 +402,8 @@ spec:
             - --max-semi-space-size=1
             - --optimize-for-size
             - --max-old-space-size=96
-            - platform/kubernetes/maintenance-process.ts
+            - run.ts
+            - maintenance
           env:
             - name: POD_NAMESPACE
               valueFrom:

@@ -246,7 +246,8 @@ spec:
             - node
             - --max-semi-space-size=1
             - --optimize-for-size
-            - servers/sync-proxy/main.ts
+            - run.ts
+            - sync-proxy
           env:
             - name: POD_IP
               valueFrom:
@@ -519,7 +520,8 @@ spec:
             - 'case $POD_IP in *:*) HOST=:: ;; esac; exec "$@"'
             - sh
             - node
-            - backup/main.ts
+            - run.ts
+            - backup
           env:
             - name: PATH
               value: /holdfast:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec/mysqlsh
@@ -657,7 +659,7 @@ spec:
         - command:
             - sh
             - -c
-            - cp -RL /usr/local/bin/node package.json node_modules backup common config servers mysql-client operator migrate maintenance /tools
+            - cp -RL /usr/local/bin/node package.json run.ts node_modules backup common config servers mysql-client operator migrate maintenance /tools
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
           name: copy-node

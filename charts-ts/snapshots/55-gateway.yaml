@@ -122,7 +122,7 @@ spec:
             - sh
             - sh
             - -c
-            - export GATEWAY_INDEX="${POD_NAME##*-}"; exec node --max-semi-space-size=4 gateway/main.ts
+            - export GATEWAY_INDEX="${POD_NAME##*-}"; exec node --max-semi-space-size=4 run.ts gateway
           env:
             - name: POD_IP
               valueFrom:
@@ -266,7 +266,8 @@ spec:
             - env -u MYSQL_OPERATOR_PASSWORD bash /etc/holdfast-hosts/hosts.sh watch /etc/hosts & exec "$@"
             - sh
             - node
-            - gateway/install-process.ts
+            - run.ts
+            - install-procedures
           env:
             - name: MYSQL_MEMBERS
               value: mysql-0=mysql-0.mysql.holdfast.svc.cluster.local:3306/33062,mysql-1=mysql-1.mysql.holdfast.svc.cluster.local:3306/33062,mysql-2=mysql-2.mysql.holdfast.svc.cluster.local:3306/33062

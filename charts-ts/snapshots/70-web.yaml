@@ -94,7 +94,8 @@ spec:
             - 'case $POD_IP in *:*) HOST=:: ;; esac; exec "$@"'
             - sh
             - node
-            - service/main.ts
+            - run.ts
+            - service
           env:
             - name: POD_IP
               valueFrom:

@@ -7,7 +7,7 @@ import {
   containerBasics,
   podBasics,
   podVariable,
-  SMALL_NODE,
+  SMALL_HEAP,
   variable,
 } from '../../charts-ts/pods.ts';
 import { boundRole, onSecrets, rule } from '../../charts-ts/rbac.ts';
@@ -19,6 +19,7 @@ import {
   RESOURCE_PLURAL,
 } from '../../common/deployment/custom-resource.ts';
 import { LABELS } from '../../common/deployment/kubernetes.ts';
+import { commandOf } from '../../common/deployment/programs.ts';
 import { DEFAULTS } from '../../config/settings.ts';
 import { computed, literal, value } from './template.ts';
 
@@ -28,8 +29,8 @@ const USER = 1000;
 const RESOURCES = { cpu: '20m', memory: '192Mi' };
 /** Room for a larger heap, and for the CLI, which users run in this container. */
 const BURST_MIB = 576;
-/** The manifests and live objects of 32 shards nearly fill the heap of {@link SMALL_NODE}. */
-const NODE = SMALL_NODE.map((word) => word.replace(/(?<=^--max-old-space-size=).*/, '192'));
+/** The manifests and live objects of 32 shards nearly fill the heap of {@link SMALL_HEAP}. */
+const HEAP = SMALL_HEAP.map((word) => word.replace(/(?<=^--max-old-space-size=).*/, '192'));
 
 export const RELEASE_NAMESPACE = '{{ $.Release.Namespace }}';
 
@@ -122,7 +123,7 @@ function podSpec(): object {
         imagePullPolicy: computed(
           `${value('imagePullPolicy')} | default "${DEFAULTS.imagePullPolicy}" | quote`,
         ),
-        command: [...NODE, 'platform/kubernetes/controller-process.ts'],
+        command: commandOf('controller', HEAP),
         env: [
           podVariable('POD_NAMESPACE', 'metadata.namespace'),
           variable(CONTROLLER_IMAGE_VARIABLE, IMAGE),

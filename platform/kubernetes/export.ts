@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { Problem } from '../../common/errors/problem.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import type { Where } from '../../common/terminal/command.ts';
+import { execCommandOf } from '../../common/upgrades/pod-commands.ts';
 import type { Exporter } from '../../maintenance/restore/request.ts';
 import { BACKUP_CONTAINER, requireBackups } from './in-pods.ts';
 
@@ -10,7 +11,7 @@ export const exporterAt = ({ namespace }: Where): Exporter =>
   async function* (request, signal) {
     await requireBackups(new Kube(namespace));
     const { pod, container } = BACKUP_CONTAINER;
-    const program = ['node', 'maintenance/restore/export-process.ts'];
+    const program = execCommandOf('export-backup');
     const args = ['-n', namespace, 'exec', '-i', pod, '-c', container, '--', ...program];
     const child = spawn('kubectl', args, { stdio: ['pipe', 'pipe', 'inherit'], signal });
     const failure = new Promise<string | undefined>((resolve) => {

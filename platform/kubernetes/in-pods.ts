@@ -3,6 +3,7 @@ import type { OperatorResponse, Order } from '../../common/deployment/operator-a
 import { NotRunningError, Problem } from '../../common/errors/problem.ts';
 import { ApiError } from '../../common/kubernetes-client/api.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
+import { execCommandOf } from '../../common/upgrades/pod-commands.ts';
 import { componentOf, isOver, type Pod } from './objects.ts';
 
 /* Finds an installation's pods, and sends commands to the programs in them. */
@@ -36,7 +37,7 @@ export async function queryOperator<T>(kube: Kube, { path, body, timeoutMs }: Or
       code: 'UNAVAILABLE',
     });
   }
-  const argv = ['node', 'operator/kubernetes/order.ts', path];
+  const argv = execCommandOf('operator-command', path);
   if (body !== undefined) argv.push(JSON.stringify(body));
   const where = { pod, container: WORKLOADS.operator };
   return JSON.parse(await kube.exec(where, argv, { timeoutMs: timeoutMs })) as T;
@@ -64,7 +65,7 @@ export async function sendToOperator(kube: Kube, order: Order): Promise<Operator
 export const BACKUP_CONTAINER = { pod: `${WORKLOADS.backup}-0`, container: WORKLOADS.backup };
 
 export function backupArgv(command: string, options: object): readonly string[] {
-  return ['node', 'backup/in-pod.ts', command, JSON.stringify(options)];
+  return execCommandOf('backup-command', command, JSON.stringify(options));
 }
 
 export const hasBackups = (pods: readonly Pod[]): boolean =>

@@ -289,7 +289,8 @@ spec:
             - --max-semi-space-size=1
             - --optimize-for-size
             - --max-old-space-size=192
-            - platform/kubernetes/controller-process.ts
+            - run.ts
+            - controller
           env:
             - name: POD_NAMESPACE
               valueFrom:
