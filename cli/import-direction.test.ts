@@ -23,7 +23,6 @@ const LAYERS = [
   'dashboard',
   'harness',
   'proof',
-  'website',
   'cli',
 ];
 

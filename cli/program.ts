@@ -295,7 +295,7 @@ async function prepare(program: Command, command: Command): Promise<void> {
   for (const warning of checkOptions(invocation))
     program.configureOutput().writeErr?.(`Warning: ${warning}\n`);
   const keepsResults = name === 'bench' && command.opts()['keep'] === true;
-  if (!IS_CHECKOUT && (name === 'site' || name === 'measure' || keepsResults)) {
+  if (!IS_CHECKOUT && (name === 'measure' || keepsResults)) {
     throw new UsageError(
       `holdfast ${name}${keepsResults ? ' --keep' : ''} needs a git checkout of holdfast, and ` +
         'this is an installed package. Clone the repository, run npm ci, and run it there.',

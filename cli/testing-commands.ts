@@ -92,11 +92,6 @@ function addComparisons(program: Command): void {
     .option('--show', 'print the event log of the schedule that --seed selects')
     .action(does(async () => (await import('../proof/simulation/main.ts')).simulate));
   program
-    .command('site')
-    .description('Build a static website that runs the simulation')
-    .option('--out <dir>', 'output directory', path, 'site')
-    .action(does(async () => (await import('../website/build.ts')).site));
-  program
     .command('conformance')
     .description('Compare the simulated MySQL with real servers')
     .option('--seeds <n>', 'number of random command sequences to run', whole(1, MAX_COUNT), 10)

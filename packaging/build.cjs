@@ -11,8 +11,6 @@ const LIB = path.join(ROOT, 'lib');
 const TSC = path.join(ROOT, 'node_modules/typescript/bin/tsc');
 
 const TEST_CODE = /\.test\.ts$|\/(testing|snapshots)\//;
-/** Directories whose assets are used only in a checkout. */
-const CHECKOUT_ONLY = /^website\//;
 /** Files that the programs read at run time. */
 const ASSET = /\.(sh|sql|lua|c|cjs|go|java|py|html|css|svg|tpl)$/;
 /**
@@ -23,7 +21,7 @@ const BROWSER_CODE = /^dashboard\/(browser\/.*|protocol|words)\.ts$/;
 function assetsIn(directory) {
   return readdirSync(path.join(ROOT, directory), { recursive: true, encoding: 'utf8' })
     .map((name) => `${directory}/${name}`)
-    .filter((file) => !TEST_CODE.test(file) && !CHECKOUT_ONLY.test(file))
+    .filter((file) => !TEST_CODE.test(file))
     .filter((file) => ASSET.test(file) || BROWSER_CODE.test(file));
 }
 

@@ -225,7 +225,7 @@ test(
 
 test('the installed package rejects commands that need a git checkout', LONG, async () => {
   const { cwd, holdfast } = await project();
-  for (const command of ['site', 'measure stack', 'bench --keep all']) {
+  for (const command of ['measure stack', 'bench --keep all']) {
     await assert.rejects(user.run(cwd, `${holdfast} ${command}`), {
       code: 2,
       stderr: /needs a git checkout of holdfast/,

@@ -34,7 +34,6 @@ const RELEASE_FILES: readonly string[] = [
   'platform/kubernetes/doctor/*',
   'proof/{bench,conformance}/**',
   'testing/{alerts,compatibility,migration,release-check,suites,upgrade,workloads}/**',
-  'website/**',
   'testing/partial/{matrix,network,split-brain}.*',
   'testing/rewind/load.*',
   'testing/shards/operating.*',

@@ -65,7 +65,7 @@ const COMMANDS: Readonly<Record<Scope, readonly string[]>> = {
   ],
   'local installation': ['start', 'stop', 'seed', 'footprint', 'reset', 'reload', 'restore'],
   'kubernetes installation': ['adopt', 'uninstall'],
-  'this machine': ['history', 'simulate', 'site', 'conformance', 'bench'],
+  'this machine': ['history', 'simulate', 'conformance', 'bench'],
   'any target': ['synth', 'completion'],
 };
 
