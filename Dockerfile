@@ -28,8 +28,6 @@ COPY --from=packages /node /usr/local/bin/node
 COPY --from=packages /holdfast/node_modules node_modules
 COPY package.json run.ts ./
 COPY common common
-COPY config config
-COPY servers servers
 COPY operator operator
 # As in the main image below. Without settings the agent ends as soon as it is loaded.
 ENV NODE_COMPILE_CACHE=/holdfast/compiled
@@ -43,16 +41,10 @@ COPY --from=packages /node /usr/local/bin/node
 COPY --from=packages /holdfast/node_modules node_modules
 COPY package.json run.ts ./
 COPY common common
-COPY mysql-client mysql-client
 COPY service service
 COPY operator operator
-COPY config config
-COPY servers servers
-COPY backup backup
+COPY data data
 COPY gateway gateway
-COPY import import
-COPY migrate migrate
-COPY maintenance maintenance
 COPY charts-ts charts-ts
 COPY platform platform
 COPY cli cli

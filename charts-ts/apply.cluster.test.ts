@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes, randomInt } from 'node:crypto';
 import { after, before, test } from 'node:test';
-import { settingsFrom } from '../config/settings.ts';
+import { settingsFrom } from '../common/config/settings.ts';
 import { manifestsOf } from './synth.ts';
 import { kubectl } from './testing/namespace.ts';
 

@@ -1,9 +1,9 @@
 import type { V1StatefulSet } from '@kubernetes/client-node';
+import { ConfigError } from '../common/config/environment.ts';
+import { mebibytes } from '../common/config/quantity.ts';
+import type { Settings } from '../common/config/settings.ts';
 import { WORKLOADS } from '../common/deployment/kubernetes.ts';
 import { shardNamespace } from '../common/deployment/shards.ts';
-import { ConfigError } from '../config/environment.ts';
-import { mebibytes } from '../config/quantity.ts';
-import type { Settings } from '../config/settings.ts';
 import type { Manifest } from './objects.ts';
 import { manifestsOf } from './synth.ts';
 

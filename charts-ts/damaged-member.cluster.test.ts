@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { after, before, test } from 'node:test';
-import { waitFor } from '../harness/wait.ts';
+import { waitFor } from '../drills/harness/wait.ts';
 import { kubernetesStack } from '../platform/kubernetes/running-stack.ts';
 import { TestNamespace } from './testing/namespace.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { settingsFrom } from '../config/settings.ts';
+import { settingsFrom } from '../common/config/settings.ts';
 import { isForApi } from './database-only.ts';
 import type { Manifest } from './objects.ts';
 import { manifestsOf } from './synth.ts';

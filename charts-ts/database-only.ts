@@ -1,5 +1,5 @@
+import type { Settings } from '../common/config/settings.ts';
 import { LABELS } from '../common/deployment/kubernetes.ts';
-import type { Settings } from '../config/settings.ts';
 import { connectionsFor, type Connection } from './network.ts';
 import type { Manifest } from './objects.ts';
 

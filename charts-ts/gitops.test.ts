@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { settingsFrom } from '../config/settings.ts';
-import { runCli } from '../harness/cli.ts';
-import { temporaryDirectory } from '../harness/directory.ts';
+import { settingsFrom } from '../common/config/settings.ts';
+import { runCli } from '../drills/harness/cli.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
 import { forbiddenChanges } from './changes.ts';
 import { manifestsOf } from './synth.ts';
 

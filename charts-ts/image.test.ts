@@ -5,9 +5,9 @@ import { isBuiltin } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 import type { V1Deployment } from '@kubernetes/client-node';
+import { DEFAULTS } from '../common/config/settings.ts';
 import { PROGRAMS } from '../common/deployment/programs.ts';
 import { ROOT } from '../common/paths.ts';
-import { DEFAULTS } from '../config/settings.ts';
 import { toolContainers } from './components/backup.ts';
 import { manifestsOf } from './synth.ts';
 

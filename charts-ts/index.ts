@@ -1,6 +1,6 @@
 import { Chart } from 'cdk8s';
 import { Construct } from 'constructs';
-import { settingsFrom, type Settings } from '../config/settings.ts';
+import { settingsFrom, type Settings } from '../common/config/settings.ts';
 import { addObjects } from './synth.ts';
 
 export type { Settings };

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { settingsFrom } from '../config/settings.ts';
-import { INSTALL_CLASSIC_HASHING } from '../servers/mysql/classic-hashing.ts';
-import { defaultZoneStatements } from '../servers/mysql/default-time-zone.ts';
+import { settingsFrom } from '../common/config/settings.ts';
+import { INSTALL_CLASSIC_HASHING } from '../common/servers/mysql/classic-hashing.ts';
+import { defaultZoneStatements } from '../common/servers/mysql/default-time-zone.ts';
 import { mysqlFiles } from './components/mysql.ts';
 
 test("a pod's shell passes the statements of the init file unchanged", () => {

@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { temporaryDirectory } from '../harness/directory.ts';
-import { testPrograms } from '../harness/servers.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
+import { testPrograms } from '../testing/harness/servers.ts';
 
 const UNSHARE =
   '--map-user=1000 --map-group=1000 --keep-caps --net --mount --pid --fork --mount-proc --kill-child'.split(

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { settingsFrom } from '../config/settings.ts';
-import { runCli } from '../harness/cli.ts';
-import { temporaryDirectory } from '../harness/directory.ts';
-import { set } from '../harness/testing/stack.ts';
+import { settingsFrom } from '../common/config/settings.ts';
+import { runCli } from '../drills/harness/cli.ts';
+import { set } from '../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
 import { manifestsOf } from './synth.ts';
 import { kubectl, removeNamespace } from './testing/namespace.ts';
 

@@ -1,8 +1,8 @@
+import { ConfigError } from '../common/config/environment.ts';
+import type { Settings } from '../common/config/settings.ts';
 import { APP, LABELS } from '../common/deployment/kubernetes.ts';
 import { shardNamespace } from '../common/deployment/shards.ts';
 import { Kube } from '../common/kubernetes-client/client.ts';
-import { ConfigError } from '../config/environment.ts';
-import type { Settings } from '../config/settings.ts';
 
 /**
  * Reads the installation's StatefulSets, for the guards of `synth`. Includes the shard after the

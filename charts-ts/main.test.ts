@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { ConfigError } from '../common/config/environment.ts';
 import { Problem } from '../common/errors/problem.ts';
-import { ConfigError } from '../config/environment.ts';
-import { runCli } from '../harness/cli.ts';
-import { temporaryDirectory } from '../harness/directory.ts';
+import { runCli } from '../drills/harness/cli.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
 import { synth } from './main.ts';
 
 const directory = temporaryDirectory('holdfast-synth-');

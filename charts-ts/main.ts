@@ -12,14 +12,14 @@
 import { mkdirSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { parseAllDocuments } from 'yaml';
+import { ConfigError } from '../common/config/environment.ts';
+import { loadSettings, printWarnings, type Sources } from '../common/config/load.ts';
+import { exposureWarnings } from '../common/config/sections/api.ts';
+import { gatewayWarnings } from '../common/config/sections/gateway.ts';
 import { APP, LABELS, SECRET, WORKLOADS } from '../common/deployment/kubernetes.ts';
 import { virtualIpNamespace } from '../common/deployment/virtual-ip-pods.ts';
 import { diskProblem } from '../common/errors/problem.ts';
 import { EXIT, pathFrom, print } from '../common/terminal/command.ts';
-import { ConfigError } from '../config/environment.ts';
-import { loadSettings, printWarnings, type Sources } from '../config/load.ts';
-import { exposureWarnings } from '../config/sections/api.ts';
-import { gatewayWarnings } from '../config/sections/gateway.ts';
 import { movedWarnings, refuseChanges } from './changes.ts';
 import { apiRemovalHint, isForApi } from './database-only.ts';
 import type { Manifest } from './objects.ts';

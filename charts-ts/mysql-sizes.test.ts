@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { resolveSettings, settingsFrom } from '../config/settings.ts';
+import { resolveSettings, settingsFrom } from '../common/config/settings.ts';
 import { mysqlFiles } from './components/mysql.ts';
 
 const NAMES = [

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { settingsFrom } from '../config/settings.ts';
+import { settingsFrom } from '../common/config/settings.ts';
 import { BACKUP_CONNECTIONS, CONNECTIONS, connectionsFor, policiesFor } from './network.ts';
 
 const pods = (component: string): object => ({

@@ -1,6 +1,6 @@
 import type { V1NetworkPolicyPeer, V1NetworkPolicyPort } from '@kubernetes/client-node';
+import type { Settings } from '../common/config/settings.ts';
 import { PORTS, WORKLOADS, type Workload } from '../common/deployment/kubernetes.ts';
-import type { Settings } from '../config/settings.ts';
 import { metaOf, selectorOf, type Manifest } from './objects.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { V1EnvVar } from '@kubernetes/client-node';
+import { ALLOW_PLAINTEXT_SETTING, PLAINTEXT_KEY } from '../common/config/plaintext.ts';
 import { STATE_CONFIG_MAP } from '../common/deployment/kubernetes.ts';
-import { ALLOW_PLAINTEXT_SETTING, PLAINTEXT_KEY } from '../config/plaintext.ts';
-import { requirementStatement } from '../servers/mysql/accounts.ts';
+import { requirementStatement } from '../common/servers/mysql/accounts.ts';
 
 const { variable: name } = ALLOW_PLAINTEXT_SETTING;
 

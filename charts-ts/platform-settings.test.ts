@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gatewayWarnings } from '../config/sections/gateway.ts';
-import { settingsFrom } from '../config/settings.ts';
+import { gatewayWarnings } from '../common/config/sections/gateway.ts';
+import { settingsFrom } from '../common/config/settings.ts';
 import type { Manifest } from './objects.ts';
 import { manifestsOf } from './synth.ts';
 

@@ -9,6 +9,8 @@ import type {
   V1Volume,
   V1VolumeMount,
 } from '@kubernetes/client-node';
+import { mebibytes } from '../common/config/quantity.ts';
+import type { Settings } from '../common/config/settings.ts';
 import {
   CERTIFICATE_SECRET,
   CERTIFIED,
@@ -21,8 +23,6 @@ import {
   type Workload,
 } from '../common/deployment/kubernetes.ts';
 import { membersText } from '../common/mysql/members.ts';
-import { mebibytes } from '../config/quantity.ts';
-import type { Settings } from '../config/settings.ts';
 import { selectorOf } from './objects.ts';
 import { placementOf } from './scheduling.ts';
 

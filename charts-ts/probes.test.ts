@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { V1Container, V1Deployment } from '@kubernetes/client-node';
-import { settingsFrom } from '../config/settings.ts';
+import { settingsFrom } from '../common/config/settings.ts';
 import { manifestsOf } from './synth.ts';
 
 /** Turns on every optional container. */

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { V1ConfigMap } from '@kubernetes/client-node';
-import { FIELDS, appliesTo } from '../config/fields.ts';
-import { DEFAULTS, type Settings } from '../config/settings.ts';
-import { valueAt } from '../config/tree.ts';
+import { FIELDS, appliesTo } from '../common/config/fields.ts';
+import { DEFAULTS, type Settings } from '../common/config/settings.ts';
+import { valueAt } from '../common/config/tree.ts';
 import packageJson from '../package.json' with { type: 'json' };
 import type { Manifest } from './objects.ts';
 

@@ -7,7 +7,7 @@ import {
   certifiedNames,
 } from '../common/deployment/kubernetes.ts';
 import { Kube } from '../common/kubernetes-client/client.ts';
-import { waitFor } from '../harness/wait.ts';
+import { waitFor } from '../drills/harness/wait.ts';
 import { planCertificates } from '../operator/kubernetes/certificate.ts';
 import { Forwards } from '../platform/kubernetes/forwards.ts';
 import { secretValues } from '../platform/kubernetes/objects.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { V1Pod, V1StatefulSet } from '@kubernetes/client-node';
-import { settingsFrom } from '../config/settings.ts';
+import { settingsFrom } from '../common/config/settings.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { manifestsOf } from './synth.ts';
 import { kubectl, until } from './testing/namespace.ts';

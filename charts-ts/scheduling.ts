@@ -5,6 +5,8 @@ import type {
   V1TopologySpreadConstraint,
   V1WeightedPodAffinityTerm,
 } from '@kubernetes/client-node';
+import { isOpenToNodes } from '../common/config/sections/api.ts';
+import type { Settings } from '../common/config/settings.ts';
 import {
   ARCHITECTURE_LABEL,
   COUNTS,
@@ -14,8 +16,6 @@ import {
   ZONE_LABEL,
   type Workload,
 } from '../common/deployment/kubernetes.ts';
-import { isOpenToNodes } from '../config/sections/api.ts';
-import type { Settings } from '../config/settings.ts';
 import { selectorOf } from './objects.ts';
 
 /* Pod placement for each workload. docs/guides/scheduling.md describes it for users. */

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { V1ConfigMap, V1Deployment, V1Role } from '@kubernetes/client-node';
-import { settingsFrom } from '../config/settings.ts';
-import { runCli } from '../harness/cli.ts';
-import { temporaryDirectory } from '../harness/directory.ts';
+import { settingsFrom } from '../common/config/settings.ts';
+import { runCli } from '../drills/harness/cli.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
 import { SETTINGS_CONFIG_MAP } from './recorded-settings.ts';
 import { manifestsOf } from './synth.ts';
 

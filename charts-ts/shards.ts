@@ -1,4 +1,5 @@
 import type { V1EnvVar } from '@kubernetes/client-node';
+import type { Settings } from '../common/config/settings.ts';
 import { CERTIFICATE_SECRET, serviceHost } from '../common/deployment/kubernetes.ts';
 import {
   SHARDS_VARIABLE,
@@ -9,7 +10,6 @@ import {
   shardSecret,
 } from '../common/deployment/shards.ts';
 import { USERS } from '../common/names.ts';
-import type { Settings } from '../config/settings.ts';
 import { fromSecret, membersVariable, variable } from './pods.ts';
 
 /**

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { V1Deployment, V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
 import { parse, stringify } from 'yaml';
+import { DEFAULTS, settingsFrom, type Settings } from '../common/config/settings.ts';
 import { ANNOTATIONS } from '../common/deployment/kubernetes.ts';
-import { DEFAULTS, settingsFrom, type Settings } from '../config/settings.ts';
 import { forbiddenChanges } from './changes.ts';
 import { manifestsOf } from './synth.ts';
 

@@ -1,10 +1,10 @@
 import type { V1Namespace, V1PriorityClass } from '@kubernetes/client-node';
 import { ApiObject, App, Chart, JsonPatch, YamlOutputType } from 'cdk8s';
 import type { Construct } from 'constructs';
+import type { Settings } from '../common/config/settings.ts';
 import { NEVER_DELETED, NEVER_SUBSTITUTED } from '../common/deployment/gitops.ts';
 import { APP, LABELS } from '../common/deployment/kubernetes.ts';
 import { SHARD_OF_LABEL, furtherShards } from '../common/deployment/shards.ts';
-import type { Settings } from '../config/settings.ts';
 import { backup } from './components/backup.ts';
 import { edge, edgeFiles } from './components/edge.ts';
 import { gateway } from './components/gateway.ts';

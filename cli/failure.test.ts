@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Unhealthy } from '../proof/drills/stack/under-test.ts';
+import { Unhealthy } from '../drills/stack/under-test.ts';
 import { failureOf } from './failure.ts';
 
 test('prints a short error, without a stack trace, when the cluster is unhealthy before a drill', () => {

@@ -1,10 +1,10 @@
 import { CommanderError } from 'commander';
 import { TimeoutError } from '../common/async/wait.ts';
+import { ConfigError } from '../common/config/environment.ts';
 import type { ErrorCode } from '../common/errors/codes.ts';
 import { NotRunningError, Problem } from '../common/errors/problem.ts';
 import { errorText, EXIT, UsageError } from '../common/terminal/command.ts';
 import { reasonOf } from '../common/terminal/reports.ts';
-import { ConfigError } from '../config/environment.ts';
 
 /** The standard error output and the exit code of a failed command. */
 interface Failure {

@@ -6,9 +6,9 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { asEnvironment, freeConfig } from '../harness/cli.ts';
-import { temporaryDirectory } from '../harness/directory.ts';
-import { TestStack } from '../harness/testing/stack.ts';
+import { asEnvironment, freeConfig } from '../drills/harness/cli.ts';
+import { TestStack } from '../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
 
 const LIMIT = { timeout: 60_000 };
 const COMMAND = join(import.meta.dirname, 'holdfast.cjs');

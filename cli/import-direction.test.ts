@@ -8,21 +8,20 @@ const ROOT = join(import.meta.dirname, '..');
 /** The layers, lowest first. A file may import from its own directory and from earlier ones. */
 const LAYERS = [
   'common',
-  'config',
-  'mysql-client',
-  'servers',
+  'common/config',
+  'common/mysql-client',
+  'common/servers',
   'service',
   'gateway',
   'operator',
-  'backup',
-  'import',
-  'migrate',
-  'maintenance',
+  'data/backup',
+  'data/import',
+  'data/migrate',
+  'platform/maintenance',
   'charts-ts',
   'platform',
   'dashboard',
-  'harness',
-  'proof',
+  'drills',
   'cli',
 ];
 
@@ -30,11 +29,21 @@ const LAYERS = [
  * The directories that must not import from each other. They share code only through lower layers,
  * and higher layers may import them.
  */
-const PROGRAMS = new Set(['service', 'gateway', 'operator', 'backup', 'import', 'migrate']);
+const PROGRAMS = new Set([
+  'service',
+  'gateway',
+  'operator',
+  'data/backup',
+  'data/import',
+  'data/migrate',
+]);
 
 const isTestCode = (file: string) =>
   /\.test\.ts$|(?:^|\/)(?:testing(?:$|[/.])|fixtures\.ts$)/.test(file);
-const directoryOf = (file: string) => file.split('/')[0] ?? '';
+/** The innermost layer that contains a file. */
+const directoryOf = (file: string) =>
+  LAYERS.filter((layer) => file.startsWith(`${layer}/`)).sort((a, b) => b.length - a.length)[0] ??
+  '';
 /**
  * Whether a file is an entry point that exists only for the Kubernetes manifests of 0.3.0. Such
  * files are exempt from the import rules.
@@ -71,9 +80,10 @@ const testCodeImports = (file: string, source: string) =>
 
 /** Applies a detector to every source file that is not test code. */
 function violationsOf(detect: (file: string, source: string) => readonly string[]) {
-  const files = globSync(`{${LAYERS.join(',')}}/**/*.{ts,cjs}`, { cwd: ROOT }).filter(
-    (file) => !isTestCode(file) && !isReleasedPath(file),
-  );
+  const files = globSync(
+    `{data,${LAYERS.filter((one) => !one.includes('/')).join(',')}}/**/*.{ts,cjs}`,
+    { cwd: ROOT },
+  ).filter((file) => !isTestCode(file) && !isReleasedPath(file));
   assert.ok(files.length > 300, 'the files are found');
   return files.flatMap((file) =>
     detect(file, readFileSync(join(ROOT, file), 'utf8')).map(
@@ -83,14 +93,14 @@ function violationsOf(detect: (file: string, source: string) => readonly string[
 }
 
 for (const statement of [
-  "import { a } from '../proof/a.ts';",
-  "import '../proof/a.ts';",
-  "export * from '../proof/a.ts';",
-  "await import(\n  '../proof/a.ts'\n);",
-  "new Worker(new URL('../proof/a.ts', import.meta.url));",
+  "import { a } from '../drills/a.ts';",
+  "import '../drills/a.ts';",
+  "export * from '../drills/a.ts';",
+  "await import(\n  '../drills/a.ts'\n);",
+  "new Worker(new URL('../drills/a.ts', import.meta.url));",
 ]) {
   test(`detects an import from a higher layer in ${JSON.stringify(statement)}`, () => {
-    assert.deepEqual(upwardImports('dashboard/b.ts', statement), ['proof/a.ts']);
+    assert.deepEqual(upwardImports('dashboard/b.ts', statement), ['drills/a.ts']);
   });
 }
 
@@ -101,9 +111,9 @@ test('detects an import from one platform adapter into the other', () => {
 
 test('detects an import from one program into another, even of a type', () => {
   const source =
-    "import type { A } from '../gateway/a.ts'; import './b.ts'; import '../common/c.ts';";
-  assert.deepEqual(otherProgramImports('migrate/d.ts', source), ['gateway/a.ts']);
-  assert.deepEqual(otherProgramImports('maintenance/d.ts', source), []);
+    "import type { A } from '../../gateway/a.ts'; import './b.ts'; import '../../common/c.ts';";
+  assert.deepEqual(otherProgramImports('data/migrate/d.ts', source), ['gateway/a.ts']);
+  assert.deepEqual(otherProgramImports('platform/maintenance/d.ts', source), []);
 });
 
 for (const target of [
@@ -115,7 +125,7 @@ for (const target of [
 ]) {
   test(`detects an import of the test code in ${target}`, () => {
     const source = `import '../${target}'; import './load-testing.ts';`;
-    assert.deepEqual(testCodeImports('proof/b.ts', source), [target]);
+    assert.deepEqual(testCodeImports('drills/b.ts', source), [target]);
   });
 }
 

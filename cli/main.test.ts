@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { before, mock, test } from 'node:test';
 import { identify } from '../common/system/processes.ts';
 import { EXIT } from '../common/terminal/command.ts';
-import { freeConfig } from '../harness/cli.ts';
-import { temporaryDirectory } from '../harness/directory.ts';
+import { freeConfig } from '../drills/harness/cli.ts';
 import { backupPassword, openDataDirectory } from '../platform/local/stack/data-directory.ts';
 import { pathsIn } from '../platform/local/stack/layout.ts';
 import { writeRecord } from '../platform/local/supervisor/record.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
 import { scopeOf } from './options/target.ts';
 import { createProgram, run } from './program.ts';
 

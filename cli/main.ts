@@ -1,7 +1,7 @@
 /*
  * The `holdfast` command line. compat/ translates the syntax of earlier releases, and program.ts
  * declares and runs the commands. The handlers are in operations/ (status, failover, backups,
- * scaling), database/ (databases, accounts, import), migrate/, settings/, dashboard/ and seed/.
+ * scaling), database/ (databases, accounts, import), data/migrate/, settings/, dashboard/ and seed/.
  * options/ parses arguments and provides shell completion.
  */
 

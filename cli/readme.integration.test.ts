@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text as readText } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { asEnvironment, DEFAULT_BACKUPS, freeConfig } from '../harness/cli.ts';
-import { temporaryDirectory } from '../harness/directory.ts';
-import { SLOW, waitFor } from '../harness/wait.ts';
+import { asEnvironment, DEFAULT_BACKUPS, freeConfig } from '../drills/harness/cli.ts';
+import { SLOW, waitFor } from '../drills/harness/wait.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 

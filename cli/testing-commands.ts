@@ -51,7 +51,7 @@ function addDrills(program: Command): void {
     .option('--no-time-limits', 'check data, requests and recovery, but not how long they take')
     .option(...PRODUCTION)
     .option('--here', 'use the running installation instead of a temporary one')
-    .action(does(async () => (await import('../proof/drills/main.ts')).drill));
+    .action(does(async () => (await import('../drills/main.ts')).drill));
   asDrill(program.command('chaos'))
     .description('Inject random faults, and check what SQL and API clients see')
     .option('--minutes <n>', 'duration of the run, in minutes', decimal(0.1, 10_000), 5)
@@ -69,17 +69,17 @@ function addDrills(program: Command): void {
     .option('--rounds <n>', 'number of rounds to run, instead of a duration', whole(1, 100_000))
     .option('--sql-only', 'run only the database and SQL clients, without the web stack')
     .option(...PRODUCTION)
-    .action(does(async () => (await import('../proof/drills/main.ts')).chaos));
+    .action(does(async () => (await import('../drills/main.ts')).chaos));
   asDrill(program.command('measure'))
     .description('Run drills and record their results in the documentation')
     .argument('<names...>', 'drills to run, "stack" for startup time and idle usage, or "all"')
     .option('--runs <k>', 'number of runs of each drill; medians are reported', whole(1, 1000), 1)
-    .action(does(async () => (await import('../proof/drills/measure.ts')).measure));
+    .action(does(async () => (await import('../testing/figures/measure.ts')).measure));
   program
     .command('history')
     .description('Check recorded drill histories for consistency violations')
     .argument('<files...>', 'history files, drill-reports/….jsonl', paths)
-    .action(does(async () => (await import('../proof/history/main.ts')).history));
+    .action(does(async () => (await import('../drills/api/history/main.ts')).history));
 }
 
 function addComparisons(program: Command): void {
@@ -90,7 +90,7 @@ function addComparisons(program: Command): void {
     .option('--seed <s>', 'first random seed', whole(1, MAX_SEED), 1)
     .option('--workers <n>', 'number of worker threads (default: one per CPU core)', whole(1, 1000))
     .option('--show', 'print the event log of the schedule that --seed selects')
-    .action(does(async () => (await import('../proof/simulation/main.ts')).simulate));
+    .action(does(async () => (await import('../testing/simulation/main.ts')).simulate));
   program
     .command('conformance')
     .description('Compare the simulated MySQL with real servers')
@@ -104,7 +104,7 @@ function addComparisons(program: Command): void {
     )
     .action(
       does(async () => {
-        return (await import('../proof/conformance/main.ts')).conformance;
+        return (await import('../testing/conformance/main.ts')).conformance;
       }),
     );
   program
@@ -129,7 +129,7 @@ function addComparisons(program: Command): void {
     )
     .option(...PRODUCTION)
     .option('--keep', 'also record the results, and update the tables that show them')
-    .action(does(async () => (await import('../proof/bench/main.ts')).bench));
+    .action(does(async () => (await import('../testing/bench/main.ts')).bench));
 }
 
 /** Declares the commands that test holdfast itself: drills, simulations and benchmarks. */

@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../harness/directory.ts';
 import manifest from '../package.json' with { type: 'json' };
+import { temporaryDirectory } from '../testing/harness/directory.ts';
 import { ROOT } from './paths.ts';
 
 const GUARD = join(import.meta.dirname, 'node-24.cjs');

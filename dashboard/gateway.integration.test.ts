@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { TestStack } from '../harness/testing/stack.ts';
+import { TestStack } from '../testing/fixtures/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { connectApplication } from './testing/application.ts';
 import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';

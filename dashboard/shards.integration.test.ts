@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
-import { TestStack } from '../harness/testing/stack.ts';
-import { waitFor } from '../harness/wait.ts';
+import { waitFor } from '../drills/harness/wait.ts';
+import { TestStack } from '../testing/fixtures/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import type { DashboardEvent } from './protocol.ts';
 import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { stateOf } from '../common/system/processes.ts';
-import { TestStack } from '../harness/testing/stack.ts';
+import { TestStack } from '../testing/fixtures/stack.ts';
 import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
 
 const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];

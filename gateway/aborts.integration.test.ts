@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
-import { bed, session } from '../harness/testing/gateway/shared-bed.ts';
+import { bed, session } from '../testing/fixtures/gateway/shared-bed.ts';
 import { outcomeOf, rows, run } from './testing/queries.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { Topology } from '../mysql-client/topology/topology.ts';
+import type { Topology } from '../common/mysql-client/topology/topology.ts';
 import { everyTick } from './tick.ts';
 
 /** A shard comes to rest after this many seconds without work. */

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Session } from '../common/mysql-client/connections/connections.ts';
+import type { Topology } from '../common/mysql-client/topology/topology.ts';
 import { MAX_GATEWAYS } from '../common/names.ts';
-import type { Session } from '../mysql-client/connections/connections.ts';
-import type { Topology } from '../mysql-client/topology/topology.ts';
 import { coalesced } from './coalesced.ts';
 import { whilePrimary } from './primary.ts';
 

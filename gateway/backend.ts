@@ -1,7 +1,7 @@
 import { publicEncrypt } from 'node:crypto';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { ProtocolError } from '../common/errors/protocol-error.ts';
-import type { Member } from '../mysql-client/connections/connections.ts';
+import type { Member } from '../common/mysql-client/connections/connections.ts';
 import { ConnectionLost, ServerError } from './errors.ts';
 import { BASE_CAPABILITIES, CAPABILITY, COM, ERRNO, HEADER } from './protocol/constants.ts';
 import { AUTH, AUTH_PLUGIN, parseGreeting, scramble, xor } from './protocol/handshake.ts';

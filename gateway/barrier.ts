@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Deadline, unlessAborted } from '../common/mysql-client/async.ts';
+import type { Results } from '../common/mysql-client/connections/connections.ts';
+import type { Log } from '../common/mysql-client/log.ts';
+import type { Primary, Topology } from '../common/mysql-client/topology/topology.ts';
 import { GATEWAY_LOCK_PREFIX } from '../common/names.ts';
-import { Deadline, unlessAborted } from '../mysql-client/async.ts';
-import type { Results } from '../mysql-client/connections/connections.ts';
-import type { Log } from '../mysql-client/log.ts';
-import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
 import { coalesced } from './coalesced.ts';
 import { SessionEnded } from './errors.ts';
 import { isReplaced, runOn } from './primary.ts';

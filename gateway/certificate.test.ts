@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { duplexPair } from 'node:stream';
 import { test } from 'node:test';
 import { TLSSocket, connect } from 'node:tls';
+import { SILENT } from '../common/mysql-client/log.ts';
 import { makeAuthority, makeCertificate } from '../common/security/certificate.ts';
-import { temporaryDirectory } from '../harness/directory.ts';
-import { SILENT } from '../mysql-client/log.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
 import { ServedCertificate } from './certificate.ts';
 
 async function servedName({ context }: ServedCertificate) {

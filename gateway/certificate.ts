@@ -1,12 +1,12 @@
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { certificateBlocks } from '../common/expiry/certificates.ts';
-import type { Log } from '../mysql-client/log.ts';
+import type { Log } from '../common/mysql-client/log.ts';
 import {
   dateWarning,
   readCertificate,
   readCertificateOfAnyDate,
   type PemFiles,
-} from '../servers/certificate.ts';
+} from '../common/servers/certificate.ts';
 
 /**
  * The TLS certificate that the gateway presents to clients. New connections use a renewed

@@ -1,4 +1,3 @@
-import { MAX_GATEWAYS } from '../common/names.ts';
 import {
   integer,
   oneOf,
@@ -7,11 +6,12 @@ import {
   text,
   type Config,
   type Variables,
-} from '../config/environment.ts';
+} from '../common/config/environment.ts';
+import { MAX_GATEWAYS } from '../common/names.ts';
 
 /*
  * The per-shard settings (members, password and CA) are not defined here, but in
- * `config/shard-access.ts`.
+ * `common/config/shard-access.ts`.
  */
 
 const SHARED = {

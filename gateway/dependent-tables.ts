@@ -1,11 +1,11 @@
+import type { Row } from '../common/mysql-client/connections/connections.ts';
+import type { Primary, Topology } from '../common/mysql-client/topology/topology.ts';
 import {
   spatialSearchIndex,
   type IndexPart,
   type SpecialColumn,
 } from '../common/mysql/spatial-search.ts';
 import { literal } from '../common/sql/quote.ts';
-import type { Row } from '../mysql-client/connections/connections.ts';
-import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
 import { coalesced } from './coalesced.ts';
 import type { DependentTable, TablesByName } from './decide/accesses.ts';
 import { dependsOnMode, featuresOfSearch, featuresOfTable } from './decide/dependencies.ts';

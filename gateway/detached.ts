@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Member } from '../mysql-client/connections/connections.ts';
-import type { Topology } from '../mysql-client/topology/topology.ts';
+import type { Member } from '../common/mysql-client/connections/connections.ts';
+import type { Topology } from '../common/mysql-client/topology/topology.ts';
 
 /**
  * How long idle sessions wait before reconnecting to a new primary, so that sessions with a pending

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Topology } from '../mysql-client/topology/topology.ts';
+import type { Topology } from '../common/mysql-client/topology/topology.ts';
 import { FailoverCounts } from './failover-counts.ts';
 
 test('counts each session once, toward the failover that took its primary', (t) => {

@@ -1,5 +1,5 @@
 import type { EpochCounts } from '../common/history/gateway-report.ts';
-import type { Topology } from '../mysql-client/topology/topology.ts';
+import type { Topology } from '../common/mysql-client/topology/topology.ts';
 import type { Recovery } from './decide/recovery.ts';
 
 const EPOCHS_KEPT = 20;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
-import { startPlainServer } from '../harness/stock-server.ts';
-import { bed } from '../harness/testing/gateway/shared-bed.ts';
+import { bed } from '../testing/fixtures/gateway/shared-bed.ts';
+import { startPlainServer } from '../testing/harness/stock-server.ts';
 import { outcomeOf, rows, run } from './testing/queries.ts';
 
 interface Case {

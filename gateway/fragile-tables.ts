@@ -1,4 +1,4 @@
-import type { Row } from '../mysql-client/connections/connections.ts';
+import type { Row } from '../common/mysql-client/connections/connections.ts';
 import { keyOf } from './decide/programs.ts';
 import type { FragileTable } from './decide/repeated-updates.ts';
 

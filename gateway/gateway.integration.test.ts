@@ -4,10 +4,10 @@ import { connect } from 'node:net';
 import { before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
-import { TEST_PASSWORDS } from '../harness/servers.ts';
-import { bed, session, watchHolds } from '../harness/testing/gateway/shared-bed.ts';
-import { waitFor } from '../harness/wait.ts';
+import { waitFor } from '../drills/harness/wait.ts';
 import { sameEverywhere } from '../operator/testing/load.ts';
+import { bed, session, watchHolds } from '../testing/fixtures/gateway/shared-bed.ts';
+import { TEST_PASSWORDS } from '../testing/harness/servers.ts';
 import { isClosed, outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts';
 
 before(async () => {

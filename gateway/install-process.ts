@@ -3,8 +3,8 @@
  * exits. This is a separate program so that the gateway never has the operator's password.
  */
 
+import { readShards } from '../common/config/shard-access.ts';
 import { createLog } from '../common/log.ts';
-import { readShards } from '../config/shard-access.ts';
 import { installerConfig } from './config.ts';
 import { installProcedures } from './install.ts';
 import { LiveSettings, shardsIn } from './settings.ts';

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { MemberPool } from '../common/mysql-client/connections/connections.ts';
+import type { Log } from '../common/mysql-client/log.ts';
+import type { Primary, Topology } from '../common/mysql-client/topology/topology.ts';
 import { OPERATOR_DATABASE, USERS } from '../common/names.ts';
-import type { MemberPool } from '../mysql-client/connections/connections.ts';
-import type { Log } from '../mysql-client/log.ts';
-import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
 import { CREATE_BARRIER_TABLE } from './procedures/barrier.ts';
 import { GRANTS_TO_GATEWAY, ROUTINES } from './procedures/index.ts';
 import { CREATE_LEASE_TABLE } from './procedures/leases.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
-import { bed, onEachMember, session } from '../harness/testing/gateway/shared-bed.ts';
+import { bed, onEachMember, session } from '../testing/fixtures/gateway/shared-bed.ts';
 import { rows, run } from './testing/queries.ts';
 
 /* Tests updates of keyless tables, in which an applier can change one row twice. */

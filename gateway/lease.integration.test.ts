@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
-import { freePorts } from '../harness/ports.ts';
-import { bed } from '../harness/testing/gateway/shared-bed.ts';
-import { waitFor } from '../harness/wait.ts';
+import { freePorts } from '../drills/harness/ports.ts';
+import { waitFor } from '../drills/harness/wait.ts';
+import { bed } from '../testing/fixtures/gateway/shared-bed.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';
 

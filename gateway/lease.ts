@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
+import { unlessAborted } from '../common/mysql-client/async.ts';
+import type { Row, Session } from '../common/mysql-client/connections/connections.ts';
+import type { Log } from '../common/mysql-client/log.ts';
+import { msUntilTick } from '../common/mysql-client/topology/pace.ts';
+import type { Primary, Topology } from '../common/mysql-client/topology/topology.ts';
 import { ALIVE_LOCK, EMPTY_LOCK, LEASE_TABLE } from '../common/names.ts';
-import { unlessAborted } from '../mysql-client/async.ts';
-import type { Row, Session } from '../mysql-client/connections/connections.ts';
-import type { Log } from '../mysql-client/log.ts';
-import { msUntilTick } from '../mysql-client/topology/pace.ts';
-import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
 import { ANNOUNCER, listenerLock, type Announcements } from './announcements.ts';
 import type { DetachedSessions } from './detached.ts';
 import { errnoOf, runOn, untilChange, whilePrimary } from './primary.ts';

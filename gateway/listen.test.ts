@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { freePorts } from '../harness/ports.ts';
+import { freePorts } from '../drills/harness/ports.ts';
 import { listenTogether } from './listen.ts';
 
 test('without port sharing, a second gateway starts listening on the port once the first gateway stops', async (t) => {

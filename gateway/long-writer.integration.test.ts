@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { OPERATOR_API } from '../common/deployment/operator-api.ts';
-import { primaryOf, textsOf } from '../harness/cluster.ts';
-import { bed } from '../harness/testing/gateway/shared-bed.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
 import { ordersOf } from '../operator/orders.ts';
+import { bed } from '../testing/fixtures/gateway/shared-bed.ts';
+import { primaryOf, textsOf } from '../testing/harness/cluster.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { run } from './testing/queries.ts';
 import { startWriters } from './testing/writers.ts';

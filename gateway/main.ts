@@ -13,12 +13,12 @@
 
 import { once } from 'node:events';
 import { setFlagsFromString } from 'node:v8';
+import type { Variables } from '../common/config/environment.ts';
+import { readShards } from '../common/config/shard-access.ts';
 import { passwordVariable } from '../common/deployment/gateway-settings.ts';
 import { createLog } from '../common/log.ts';
-import type { Variables } from '../config/environment.ts';
-import { readShards } from '../config/shard-access.ts';
-import type { Log } from '../mysql-client/log.ts';
-import type { PemFiles } from '../servers/certificate.ts';
+import type { Log } from '../common/mysql-client/log.ts';
+import type { PemFiles } from '../common/servers/certificate.ts';
 import { ServedCertificate } from './certificate.ts';
 import { gatewayConfig } from './config.ts';
 import { Gateway } from './gateway.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { delimiter, join } from 'node:path';
 import { test } from 'node:test';
-import { GatewayBed } from '../harness/gateway.ts';
-import { skipWithout } from '../harness/stock-server.ts';
+import { GatewayBed } from '../testing/harness/gateway.ts';
+import { skipWithout } from '../testing/harness/stock-server.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';
 
 const OPTIONS = { skip: skipWithout('8.4'), timeout: 400_000 };

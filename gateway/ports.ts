@@ -1,4 +1,4 @@
-import type { Log } from '../mysql-client/log.ts';
+import type { Log } from '../common/mysql-client/log.ts';
 import type { GatewayConfig } from './config.ts';
 import type { Gateway } from './gateway.ts';
 

@@ -1,6 +1,6 @@
-import type { EpochLeases } from '../mysql-client/topology/epoch-leases.ts';
-import { PACE } from '../mysql-client/topology/pace.ts';
-import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
+import type { EpochLeases } from '../common/mysql-client/topology/epoch-leases.ts';
+import { PACE } from '../common/mysql-client/topology/pace.ts';
+import type { Primary, Topology } from '../common/mysql-client/topology/topology.ts';
 import { ConnectionLost, SessionEnded } from './errors.ts';
 import type { GatewayMetrics } from './metrics.ts';
 import { isReplaced } from './primary.ts';

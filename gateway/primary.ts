@@ -1,5 +1,5 @@
-import type { Results } from '../mysql-client/connections/connections.ts';
-import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
+import type { Results } from '../common/mysql-client/connections/connections.ts';
+import type { Primary, Topology } from '../common/mysql-client/topology/topology.ts';
 import { coalesced } from './coalesced.ts';
 import { ConnectionLost, ServerError } from './errors.ts';
 import { ERRNO } from './protocol/constants.ts';

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Log } from '../mysql-client/log.ts';
-import { msUntilTick } from '../mysql-client/topology/pace.ts';
-import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
+import type { Log } from '../common/mysql-client/log.ts';
+import { msUntilTick } from '../common/mysql-client/topology/pace.ts';
+import type { Primary, Topology } from '../common/mysql-client/topology/topology.ts';
 import type { Activity } from './activity.ts';
 import { coalesced } from './coalesced.ts';
 import { Catalog, type Hazard, type Program } from './decide/programs.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Session } from '../mysql-client/connections/connections.ts';
-import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
+import type { Session } from '../common/mysql-client/connections/connections.ts';
+import type { Primary, Topology } from '../common/mysql-client/topology/topology.ts';
 import { whilePrimary } from './primary.ts';
 import { EXCHANGE_POSITIONS } from './procedures/barrier.ts';
 

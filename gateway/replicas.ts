@@ -6,8 +6,8 @@ import {
   subtract,
   type GtidSet,
 } from '../common/gtid/set.ts';
-import type { Member, MemberPool } from '../mysql-client/connections/connections.ts';
-import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
+import type { Member, MemberPool } from '../common/mysql-client/connections/connections.ts';
+import type { Primary, Topology } from '../common/mysql-client/topology/topology.ts';
 import { StandIns } from './stand-ins.ts';
 
 const POLL_MS = 250;
@@ -22,7 +22,7 @@ const IDLE_MS = 10_000;
  */
 const GRACE_MS = 3000;
 
-/** The named lock that `servers/mysql/close-clients.sh` takes before a planned restart. */
+/** The named lock that `common/servers/mysql/close-clients.sh` takes before a planned restart. */
 const LEAVING_LOCK = 'holdfast.leaving';
 /**
  * How long a replica that is about to restart may take to close its connections, counted from the

@@ -1,6 +1,6 @@
 import { SelfTestRoutes } from '../common/health/self-test-routes.ts';
 import type { SelfReport, Verdict } from '../common/health/self-test.ts';
-import { unreachablePrimary } from '../mysql-client/topology/reachability.ts';
+import { unreachablePrimary } from '../common/mysql-client/topology/reachability.ts';
 import { LIST_ACCOUNTS } from './procedures/lists.ts';
 import type { Context } from './session/context.ts';
 import { everyTick } from './tick.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
-import { throttlesHeavyWriters } from '../harness/testing/gateway/flow-control.ts';
-import { bed, watchHolds } from '../harness/testing/gateway/shared-bed.ts';
-import { waitFor } from '../harness/wait.ts';
+import { waitFor } from '../drills/harness/wait.ts';
+import { throttlesHeavyWriters } from '../testing/fixtures/gateway/flow-control.ts';
+import { bed, watchHolds } from '../testing/fixtures/gateway/shared-bed.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';
 
 const OPTIONS = {

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import type { Variables } from '../common/config/environment.ts';
 import {
   passwordVariable,
   readVariables,
@@ -7,9 +8,8 @@ import {
   type GatewayVariables,
 } from '../common/deployment/gateway-settings.ts';
 import { SHARDS_VARIABLE } from '../common/deployment/shards.ts';
+import type { Log } from '../common/mysql-client/log.ts';
 import { watchDirectory } from '../common/system/watch-directory.ts';
-import type { Variables } from '../config/environment.ts';
-import type { Log } from '../mysql-client/log.ts';
 
 /**
  * The settings files are updated one by one, so a change is applied only after they have been

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EpochLeases } from '../mysql-client/topology/epoch-leases.ts';
+import type { EpochLeases } from '../common/mysql-client/topology/epoch-leases.ts';
 import { Activity } from './activity.ts';
 import { Announcements } from './announcements.ts';
 import { ReplayBarrier } from './barrier.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
-import { bed, session } from '../harness/testing/gateway/shared-bed.ts';
-import { waitFor } from '../harness/wait.ts';
+import { waitFor } from '../drills/harness/wait.ts';
+import { bed, session } from '../testing/fixtures/gateway/shared-bed.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { SWITCH_TAG } from './procedures/sessions.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';

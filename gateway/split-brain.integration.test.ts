@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '../common/mysql-client/index.ts';
+import { EPOCH_LEASE_MS } from '../common/mysql-client/topology/epoch-lease.ts';
 import { membersText } from '../common/mysql/members.ts';
 import { promisedEpochHost, USERS } from '../common/names.ts';
-import { GatewayBed } from '../harness/gateway.ts';
-import { freePorts } from '../harness/ports.ts';
-import { TEST_PASSWORDS } from '../harness/servers.ts';
-import { promote } from '../harness/testing/service/promote.ts';
-import { waitFor } from '../harness/wait.ts';
-import { connect } from '../mysql-client/index.ts';
-import { EPOCH_LEASE_MS } from '../mysql-client/topology/epoch-lease.ts';
+import { freePorts } from '../drills/harness/ports.ts';
+import { waitFor } from '../drills/harness/wait.ts';
 import { Link } from '../platform/local/links/link.ts';
+import { promote } from '../testing/fixtures/service/promote.ts';
+import { GatewayBed } from '../testing/harness/gateway.ts';
+import { TEST_PASSWORDS } from '../testing/harness/servers.ts';
 import { outcomeOf, rows, run, value } from './testing/queries.ts';
 
 /* Gateway 0 and a Node.js client are in the primary's zone, and reach the replicas through links. */

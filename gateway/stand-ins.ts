@@ -1,6 +1,6 @@
+import type { Member, MemberPool } from '../common/mysql-client/connections/connections.ts';
+import type { Primary, Topology } from '../common/mysql-client/topology/topology.ts';
 import { EPOCH_TABLE } from '../common/names.ts';
-import type { Member, MemberPool } from '../mysql-client/connections/connections.ts';
-import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
 import { ConnectionLost } from './errors.ts';
 
 const QUERY = { deadlineMs: 1500 };

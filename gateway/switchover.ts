@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Session } from '../common/mysql-client/connections/connections.ts';
+import type { Primary, Topology } from '../common/mysql-client/topology/topology.ts';
 import { FINISH_MS, releaseMs } from '../common/mysql/switchover.ts';
 import { gatewayLock, MEMBER_LOCK, SWITCHOVER_LOCK } from '../common/names.ts';
-import type { Session } from '../mysql-client/connections/connections.ts';
-import type { Primary, Topology } from '../mysql-client/topology/topology.ts';
 import { isReplaced } from './primary.ts';
 
 const POLL_MS = 100;

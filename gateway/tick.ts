@@ -1,4 +1,4 @@
-import { msUntilTick } from '../mysql-client/topology/pace.ts';
+import { msUntilTick } from '../common/mysql-client/topology/pace.ts';
 
 /** Calls a function once a second, in the wakeup that the gateway's other periodic tasks share. */
 export function everyTick(call: () => void): void {

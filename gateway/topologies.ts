@@ -1,8 +1,8 @@
 import type { Logger } from 'pino';
-import type { ShardAccess } from '../config/shard-access.ts';
-import { encryptionBy } from '../mysql-client/connections/encryption.ts';
-import { EpochLeases } from '../mysql-client/topology/epoch-leases.ts';
-import { WatchedTopology } from '../mysql-client/topology/topology.ts';
+import type { ShardAccess } from '../common/config/shard-access.ts';
+import { encryptionBy } from '../common/mysql-client/connections/encryption.ts';
+import { EpochLeases } from '../common/mysql-client/topology/epoch-leases.ts';
+import { WatchedTopology } from '../common/mysql-client/topology/topology.ts';
 import { CONFIRMING_COMMIT } from './procedures/confirmation.ts';
 
 interface WatchedShard {

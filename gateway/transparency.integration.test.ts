@@ -4,9 +4,9 @@ import { before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { EPOCH_TABLE } from '../common/names.ts';
-import { bed, onEachMember, session, watchHolds } from '../harness/testing/gateway/shared-bed.ts';
-import { waitFor } from '../harness/wait.ts';
+import { waitFor } from '../drills/harness/wait.ts';
 import { sameEverywhere } from '../operator/testing/load.ts';
+import { bed, onEachMember, session, watchHolds } from '../testing/fixtures/gateway/shared-bed.ts';
 import { BARRIER_TABLE, WITHDRAW } from './procedures/barrier.ts';
 import { outcomeOf, rows, run, untilRunning, value } from './testing/queries.ts';
 

@@ -3,8 +3,7 @@ import { readFileSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, test } from 'node:test';
 import { APPLIER_DEADLOCK_STATEMENT } from '../common/mysql/applier-deadlock.ts';
-import { anotherPrimary, takeDown, waitUntilHealthy } from '../harness/cluster.ts';
-import type { TestMember } from '../harness/servers.ts';
+import { waitFor } from '../drills/harness/wait.ts';
 import {
   cluster,
   insertOn,
@@ -17,9 +16,10 @@ import {
   runningLoad,
   watchEvents,
   within,
-} from '../harness/testing/operator/shared-cluster.ts';
-import { DEADLOCK_APPLIERS } from '../harness/testing/xa.ts';
-import { waitFor } from '../harness/wait.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import { DEADLOCK_APPLIERS } from '../testing/fixtures/xa.ts';
+import { anotherPrimary, takeDown, waitUntilHealthy } from '../testing/harness/cluster.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { rowsOn, sameEverywhere } from './testing/load.ts';
 import { valueOnEach } from './testing/root.ts';

@@ -1,15 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  anotherPrimary,
-  lastPrimaryOf,
-  takeDown,
-  textsOf,
-  waitUntilHealthy,
-} from '../harness/cluster.ts';
-import { value } from '../harness/replication.ts';
-import type { TestMember } from '../harness/servers.ts';
-import { NEEDS_STRACE } from '../harness/strace.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
 import {
   cluster,
   nothingLost,
@@ -18,8 +9,17 @@ import {
   proxyOf,
   replaceOperator,
   replicas,
-} from '../harness/testing/operator/shared-cluster.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import {
+  anotherPrimary,
+  lastPrimaryOf,
+  takeDown,
+  textsOf,
+  waitUntilHealthy,
+} from '../testing/harness/cluster.ts';
+import { value } from '../testing/harness/replication.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
+import { NEEDS_STRACE } from '../testing/harness/strace.ts';
 import { startLoad } from './testing/load.ts';
 import { traceSyncs } from './testing/syncs.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { stateOf, waitUntilHealthy } from '../harness/cluster.ts';
-import { temporaryDirectory } from '../harness/directory.ts';
-import { DiskFaults } from '../harness/disk-faults.ts';
-import { value } from '../harness/replication.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
+import { DiskFaults } from '../drills/harness/disk-faults.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
+import { stateOf, waitUntilHealthy } from '../testing/harness/cluster.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
+import { value } from '../testing/harness/replication.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { discardData } from './act/resolve-hold.ts';
 import type { Operator } from './operator.ts';
@@ -13,7 +13,7 @@ const disk = await DiskFaults.build(temporaryDirectory('clone-takeover-'));
 // The members inherit the environment, so they must start after it is set.
 Object.assign(process.env, disk.env);
 const { cluster, operator, replicas } =
-  await import('../harness/testing/operator/shared-cluster.ts');
+  await import('../testing/fixtures/operator/shared-cluster.ts');
 
 const primary = cluster.member(await waitUntilHealthy(operator));
 const [donor, victim] = replicas(primary);

@@ -1,7 +1,14 @@
+import {
+  integer,
+  oneOf,
+  port,
+  readConfig,
+  text,
+  type Config,
+} from '../common/config/environment.ts';
+import { ALLOW_PLAINTEXT_SETTING } from '../common/config/plaintext.ts';
 import { MEMBERS_SETTING, parseEndpoints, type Endpoint } from '../common/mysql/members.ts';
 import { SYNC_PROXIES_SETTING } from '../common/mysql/sync-proxy.ts';
-import { integer, oneOf, port, readConfig, text, type Config } from '../config/environment.ts';
-import { ALLOW_PLAINTEXT_SETTING } from '../config/plaintext.ts';
 
 const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
 const PLATFORMS = ['local', 'kubernetes'] as const;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { count, subtract } from '../common/gtid/set.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
 import {
   anotherPrimary,
   startCluster,
@@ -11,9 +12,8 @@ import {
   takeDown,
   textsOf,
   waitUntilHealthy,
-} from '../harness/cluster.ts';
-import type { TestMember } from '../harness/servers.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
+} from '../testing/harness/cluster.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { makeTable, sameEverywhere } from './testing/load.ts';
 import { valueOnEach } from './testing/root.ts';

@@ -2,15 +2,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  anotherPrimary,
-  primaryOf,
-  purgeBinlogs,
-  takeDown,
-  textsOf,
-  waitUntilHealthy,
-} from '../harness/cluster.ts';
-import type { TestMember } from '../harness/servers.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
 import {
   cluster,
   insertOn,
@@ -20,8 +12,16 @@ import {
   replicas,
   runningLoad,
   within,
-} from '../harness/testing/operator/shared-cluster.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import {
+  anotherPrimary,
+  primaryOf,
+  purgeBinlogs,
+  takeDown,
+  textsOf,
+  waitUntilHealthy,
+} from '../testing/harness/cluster.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { rowsOn, sameEverywhere } from './testing/load.ts';
 

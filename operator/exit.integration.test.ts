@@ -5,10 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { USERS } from '../common/names.ts';
 import { stateOf } from '../common/system/processes.ts';
-import { anotherPrimary } from '../harness/cluster.ts';
-import { growResident } from '../harness/resident.ts';
-import { connectSql } from '../harness/sql.ts';
-import { NEEDS_STRACE } from '../harness/strace.ts';
+import { connectSql } from '../drills/harness/sql.ts';
 import {
   cluster,
   nothingLost,
@@ -18,7 +15,10 @@ import {
   runningLoad,
   watchEvents,
   within,
-} from '../harness/testing/operator/shared-cluster.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import { anotherPrimary } from '../testing/harness/cluster.ts';
+import { growResident } from '../testing/harness/resident.ts';
+import { NEEDS_STRACE } from '../testing/harness/strace.ts';
 import { openSession } from './mysql/session.ts';
 import { MemberWatcher } from './observe/watcher.ts';
 import { CLOCK } from './operator.ts';

@@ -2,14 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import {
-  anotherPrimary,
-  primaryOf,
-  takeDown,
-  textsOf,
-  waitUntilHealthy,
-} from '../harness/cluster.ts';
-import type { TestMember } from '../harness/servers.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
 import {
   cluster,
   nothingLost,
@@ -18,8 +11,15 @@ import {
   replaceOperator,
   replicas,
   runningLoad,
-} from '../harness/testing/operator/shared-cluster.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import {
+  anotherPrimary,
+  primaryOf,
+  takeDown,
+  textsOf,
+  waitUntilHealthy,
+} from '../testing/harness/cluster.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
 import { clientOf, rowsOn, write } from './testing/load.ts';
 
 const LIMIT = { timeout: 120_000 };

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { anotherPrimary, epochOf, waitUntilHealthy } from '../harness/cluster.ts';
-import { temporaryDirectory } from '../harness/directory.ts';
-import { DiskFaults } from '../harness/disk-faults.ts';
-import { missingForPreload } from '../harness/preload.ts';
-import type { TestMember } from '../harness/servers.ts';
+import { DiskFaults } from '../drills/harness/disk-faults.ts';
+import { missingForPreload } from '../drills/harness/preload.ts';
+import { anotherPrimary, epochOf, waitUntilHealthy } from '../testing/harness/cluster.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { switchover } from './switchover.ts';
 
@@ -23,7 +23,7 @@ const {
   runningLoad,
   watchEvents,
   within,
-} = await import('../harness/testing/operator/shared-cluster.ts');
+} = await import('../testing/fixtures/operator/shared-cluster.ts');
 
 const MESSAGES = { EIO: 'Input/output error', ENOSPC: 'No space left on device' } as const;
 type ErrorCode = keyof typeof MESSAGES;

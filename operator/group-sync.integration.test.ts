@@ -2,12 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { anotherPrimary, epochOf, takeDown, waitUntilHealthy } from '../harness/cluster.ts';
-import { Disks } from '../harness/disks.ts';
-import { value } from '../harness/replication.ts';
-import type { TestMember } from '../harness/servers.ts';
-import { failSyncs, NEEDS_STRACE, strace, SYNC_CALLS } from '../harness/strace.ts';
-import { moveToOwnDisks } from '../harness/testing/operator/own-disks.ts';
+import { Disks } from '../drills/harness/disks.ts';
+import { moveToOwnDisks } from '../testing/fixtures/operator/own-disks.ts';
 import {
   cluster,
   insertOn,
@@ -22,7 +18,11 @@ import {
   runningLoad,
   watchEvents,
   within,
-} from '../harness/testing/operator/shared-cluster.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import { anotherPrimary, epochOf, takeDown, waitUntilHealthy } from '../testing/harness/cluster.ts';
+import { value } from '../testing/harness/replication.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
+import { failSyncs, NEEDS_STRACE, strace, SYNC_CALLS } from '../testing/harness/strace.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { controlOf } from './act/context.ts';
 import { changeSource } from './mysql/source.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { anotherPrimary, textsOf, waitUntilHealthy } from '../harness/cluster.ts';
-import type { TestMember } from '../harness/servers.ts';
-import { cluster, nothingLost, operator } from '../harness/testing/operator/shared-cluster.ts';
+import { cluster, nothingLost, operator } from '../testing/fixtures/operator/shared-cluster.ts';
+import { anotherPrimary, textsOf, waitUntilHealthy } from '../testing/harness/cluster.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
 import { readKeptBinlogs } from './testing/kept-binlogs.ts';
 import { rowsOn, sameEverywhere, startLoad } from './testing/load.ts';
 import { asRoot, clientAsRoot } from './testing/root.ts';

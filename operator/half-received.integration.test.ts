@@ -3,12 +3,17 @@ import { connect, createServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
-import { startCluster, takeDown, textsOf, waitUntilHealthy } from '../harness/cluster.ts';
-import { freePorts } from '../harness/ports.ts';
-import { follow, openReplication, value, untilCommitHangs } from '../harness/replication.ts';
-import type { TestMember } from '../harness/servers.ts';
-import { promote } from '../harness/testing/service/promote.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
+import { freePorts } from '../drills/harness/ports.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
+import { promote } from '../testing/fixtures/service/promote.ts';
+import { startCluster, takeDown, textsOf, waitUntilHealthy } from '../testing/harness/cluster.ts';
+import {
+  follow,
+  openReplication,
+  value,
+  untilCommitHangs,
+} from '../testing/harness/replication.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
 
 const LIMIT = { timeout: 120_000 };
 const IS_HALF = `SELECT QUEUEING_TRANSACTION <> ''

@@ -2,19 +2,11 @@ import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { until } from '../common/async/wait.ts';
 import { parseGtidSet, subtract } from '../common/gtid/set.ts';
+import { SILENT } from '../common/mysql-client/log.ts';
+import { WatchedTopology } from '../common/mysql-client/topology/topology.ts';
 import { FENCED_HOST, promisedEpochHost, USERS } from '../common/names.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
 import { outcomeOf } from '../gateway/testing/queries.ts';
-import {
-  anotherPrimary,
-  epochOf,
-  lastPrimaryOf,
-  primaryOf,
-  takeDown,
-  waitUntilHealthy,
-  writeInto,
-} from '../harness/cluster.ts';
-import { value } from '../harness/replication.ts';
-import type { TestMember } from '../harness/servers.ts';
 import {
   cluster,
   insertOn,
@@ -28,10 +20,18 @@ import {
   runningLoad,
   watchEvents,
   within,
-} from '../harness/testing/operator/shared-cluster.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
-import { SILENT } from '../mysql-client/log.ts';
-import { WatchedTopology } from '../mysql-client/topology/topology.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import {
+  anotherPrimary,
+  epochOf,
+  lastPrimaryOf,
+  primaryOf,
+  takeDown,
+  waitUntilHealthy,
+  writeInto,
+} from '../testing/harness/cluster.ts';
+import { value } from '../testing/harness/replication.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
 import { hangCommits } from './testing/hung-commits.ts';
 import { readKeptBinlogs } from './testing/kept-binlogs.ts';
 import { clientOf, rowsOn, sameEverywhere, startLoad, write } from './testing/load.ts';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { anotherPrimary, waitUntilHealthy } from '../harness/cluster.ts';
-import { temporaryDirectory } from '../harness/directory.ts';
-import { DiskFaults, type DiskRule } from '../harness/disk-faults.ts';
-import { missingForPreload } from '../harness/preload.ts';
-import type { TestMember } from '../harness/servers.ts';
+import { DiskFaults, type DiskRule } from '../drills/harness/disk-faults.ts';
+import { missingForPreload } from '../drills/harness/preload.ts';
+import { anotherPrimary, waitUntilHealthy } from '../testing/harness/cluster.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { discardData } from './act/resolve-hold.ts';
 import { switchover } from './switchover.ts';
@@ -17,7 +17,7 @@ const disk = OPTIONS.skip ? undefined : await DiskFaults.build(temporaryDirector
 // The members inherit the environment, so they must start after it is set.
 Object.assign(process.env, disk?.env);
 const { cluster, insertOn, operator, primary, replicas, watchEvents, within } =
-  await import('../harness/testing/operator/shared-cluster.ts');
+  await import('../testing/fixtures/operator/shared-cluster.ts');
 
 // With two rows to a page, `large` exceeds the buffer pool of 32 MiB.
 const ROWS = 6000;

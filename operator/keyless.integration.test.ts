@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
-import { waitUntilHealthy } from '../harness/cluster.ts';
-import { cluster, operator } from '../harness/testing/operator/shared-cluster.ts';
 import { checkStatus } from '../platform/doctor/check-status.ts';
 import { statusLines } from '../platform/status/status-lines.ts';
+import { cluster, operator } from '../testing/fixtures/operator/shared-cluster.ts';
+import { waitUntilHealthy } from '../testing/harness/cluster.ts';
 import { asRoot, valueOnEach } from './testing/root.ts';
 import { clientOf } from './testing/status.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DATABASE } from '../common/names.ts';
-import { anotherPrimary, primaryOf, takeDown, textsOf } from '../harness/cluster.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
 import {
   cluster,
   nothingLost,
@@ -10,8 +10,8 @@ import {
   primary,
   replicas,
   runningLoad,
-} from '../harness/testing/operator/shared-cluster.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import { anotherPrimary, primaryOf, takeDown, textsOf } from '../testing/harness/cluster.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { runSwitchover } from './switchover.ts';
 import { clientOf, type Load } from './testing/load.ts';

@@ -15,8 +15,8 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pino, type Logger } from 'pino';
+import { ConfigError, environment } from '../common/config/environment.ts';
 import { LogOutput } from '../common/system/log-output.ts';
-import { ConfigError, environment } from '../config/environment.ts';
 import { operatorConfig, type OperatorConfig } from './config.ts';
 import { localHost } from './local/platform.ts';
 import { startOperator, type Host } from './operator.ts';

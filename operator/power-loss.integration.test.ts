@@ -4,11 +4,8 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { run } from '../common/system/run.ts';
-import { anotherPrimary, takeDown, textsOf, waitUntilHealthy } from '../harness/cluster.ts';
-import { Disks } from '../harness/disks.ts';
-import type { TestMember } from '../harness/servers.ts';
-import { NEEDS_STRACE, strace, SYNC_CALLS } from '../harness/strace.ts';
-import { moveToOwnDisks, powerCycle } from '../harness/testing/operator/own-disks.ts';
+import { Disks } from '../drills/harness/disks.ts';
+import { moveToOwnDisks, powerCycle } from '../testing/fixtures/operator/own-disks.ts';
 import {
   cluster,
   insertOn,
@@ -19,7 +16,10 @@ import {
   replaceOperator,
   replicas,
   within,
-} from '../harness/testing/operator/shared-cluster.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import { anotherPrimary, takeDown, textsOf, waitUntilHealthy } from '../testing/harness/cluster.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
+import { NEEDS_STRACE, strace, SYNC_CALLS } from '../testing/harness/strace.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { rowsOn, sameEverywhere } from './testing/load.ts';
 import { valueOnEach } from './testing/root.ts';

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { USERS } from '../common/names.ts';
-import { lastPrimaryOf, waitUntilHealthy, writeInto } from '../harness/cluster.ts';
-import { freePorts } from '../harness/ports.ts';
+import { freePorts } from '../drills/harness/ports.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
+import { Link } from '../platform/local/links/link.ts';
 import {
   cluster,
   nothingLost,
@@ -13,9 +14,8 @@ import {
   runningLoad,
   watchEvents,
   within,
-} from '../harness/testing/operator/shared-cluster.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
-import { Link } from '../platform/local/links/link.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import { lastPrimaryOf, waitUntilHealthy, writeInto } from '../testing/harness/cluster.ts';
 import { controlOf } from './act/context.ts';
 import { discardData } from './act/resolve-hold.ts';
 import { clone } from './mysql/clone.ts';

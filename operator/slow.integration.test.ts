@@ -1,10 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { anotherPrimary, takeDown, waitUntilHealthy } from '../harness/cluster.ts';
-import { value } from '../harness/replication.ts';
-import type { TestMember } from '../harness/servers.ts';
-import { NEEDS_STRACE } from '../harness/strace.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
 import {
   cluster,
   observed,
@@ -12,8 +9,11 @@ import {
   primary,
   proxyOf,
   watchEvents,
-} from '../harness/testing/operator/shared-cluster.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import { anotherPrimary, takeDown, waitUntilHealthy } from '../testing/harness/cluster.ts';
+import { value } from '../testing/harness/replication.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
+import { NEEDS_STRACE } from '../testing/harness/strace.ts';
 import { clientOf, sameEverywhere } from './testing/load.ts';
 import { asRoot } from './testing/root.ts';
 import { traceSyncs } from './testing/syncs.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { epochOf, textsOf, waitUntilHealthy } from '../harness/cluster.ts';
-import { spawnOperator, type OperatorProcess } from '../harness/testing/operator/process.ts';
-import { cluster, operator } from '../harness/testing/operator/shared-cluster.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
+import { spawnOperator, type OperatorProcess } from '../testing/fixtures/operator/process.ts';
+import { cluster, operator } from '../testing/fixtures/operator/shared-cluster.ts';
+import { epochOf, textsOf, waitUntilHealthy } from '../testing/harness/cluster.ts';
 import type { MemberControl } from './mysql/control.ts';
 import { checkNothingLost, startLoad, type Load } from './testing/load.ts';
 

@@ -1,13 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  primaryOf,
-  purgeBinlogs,
-  takeDown,
-  textsOf,
-  waitUntilHealthy,
-} from '../harness/cluster.ts';
-import type { TestMember } from '../harness/servers.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
 import {
   cluster,
   nothingLost,
@@ -17,8 +10,15 @@ import {
   replaceOperator,
   replicas,
   within,
-} from '../harness/testing/operator/shared-cluster.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import {
+  primaryOf,
+  purgeBinlogs,
+  takeDown,
+  textsOf,
+  waitUntilHealthy,
+} from '../testing/harness/cluster.ts';
+import type { TestMember } from '../testing/harness/servers.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { lastPrimary } from './decide/roles.ts';
 import { ordersOf } from './orders.ts';

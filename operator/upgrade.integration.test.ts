@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { EPOCH_TABLE, OLD_EPOCH_TABLE, USERS } from '../common/names.ts';
-import { epochOf, primaryOf, switchTo, waitUntilHealthy } from '../harness/cluster.ts';
+import { STRICT, waitFor } from '../drills/harness/wait.ts';
 import {
   cluster,
   nothingLost,
   operator,
   replaceOperator,
-} from '../harness/testing/operator/shared-cluster.ts';
-import { STRICT, waitFor } from '../harness/wait.ts';
+} from '../testing/fixtures/operator/shared-cluster.ts';
+import { epochOf, primaryOf, switchTo, waitUntilHealthy } from '../testing/harness/cluster.ts';
 import { startLoad } from './testing/load.ts';
 
 // Tests a rolling update from version 0.1.0. That version kept the epoch row, which records the

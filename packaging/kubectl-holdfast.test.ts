@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../harness/directory.ts';
+import { temporaryDirectory } from '../testing/harness/directory.ts';
 
 /* Tests the plugin's arguments. testing/helm/lifecycle.cluster.test.ts runs it with kubectl. */
 

@@ -10,7 +10,7 @@ const isMissing = spawnSync('shellcheck', ['--version']).error !== undefined;
 
 test('shell scripts pass shellcheck', { skip: isMissing && 'shellcheck is not installed' }, () => {
   const scripts = globSync('!(node_modules|lib)/**/*.sh', { cwd: ROOT });
-  assert.ok(scripts.includes('servers/mysql/files.sh'));
+  assert.ok(scripts.includes('common/servers/mysql/files.sh'));
   for (const args of [
     scripts,
     ['--norc', '--external-sources', '--check-sourced', '.ci/run', '.ci/kind'],

@@ -1,9 +1,9 @@
+import type { Counts, WantedCounts } from '../common/config/sections/counts.ts';
 import type { OperatorResponse, Order } from '../common/deployment/operator-api.ts';
 import type { Store } from '../common/deployment/store.ts';
 import type { History, HistoryQuery } from '../common/history/entry.ts';
-import type { Counts, WantedCounts } from '../config/sections/counts.ts';
-import type { Cluster } from '../import/cluster.ts';
-import type { Logins } from '../migrate/state.ts';
+import type { Cluster } from '../data/import/cluster.ts';
+import type { Logins } from '../data/migrate/state.ts';
 import type { SessionsView } from './sessions/view.ts';
 import type { StatusView } from './status/view.ts';
 

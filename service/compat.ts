@@ -1,4 +1,4 @@
-import { type Config, type Setting, integer, readConfig } from '../config/environment.ts';
+import { type Config, type Setting, integer, readConfig } from '../common/config/environment.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,4 +1,3 @@
-import { type Endpoint, parseEndpoints, MEMBERS_SETTING } from '../common/mysql/members.ts';
 import {
   type Config,
   ConfigError,
@@ -13,8 +12,9 @@ import {
   secretSetting,
   textSetting,
   type Variables,
-} from '../config/environment.ts';
-import { ALLOW_PLAINTEXT_SETTING } from '../config/plaintext.ts';
+} from '../common/config/environment.ts';
+import { ALLOW_PLAINTEXT_SETTING } from '../common/config/plaintext.ts';
+import { type Endpoint, parseEndpoints, MEMBERS_SETTING } from '../common/mysql/members.ts';
 import { ACCESS_SETTINGS } from './access/access.ts';
 import { TUNING_SETTINGS } from './compat.ts';
 

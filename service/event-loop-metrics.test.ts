@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
-import { waitFor } from '../harness/wait.ts';
+import { waitFor } from '../drills/harness/wait.ts';
 import { collectEventLoopUtilization } from './event-loop-metrics.ts';
 
 test('exports the event loop utilization under the same metric names as holdfast 0.2.0', async () => {

@@ -11,11 +11,11 @@
  */
 import './v8-flags.ts';
 import { createServer } from 'node:http';
+import { environment } from '../common/config/environment.ts';
+import { readShards } from '../common/config/shard-access.ts';
 import { createLog } from '../common/log.ts';
+import { type ClientOptions, connect, systemClock } from '../common/mysql-client/index.ts';
 import { acknowledgments } from '../common/mysql/members.ts';
-import { environment } from '../config/environment.ts';
-import { readShards } from '../config/shard-access.ts';
-import { type ClientOptions, connect, systemClock } from '../mysql-client/index.ts';
 import { createAccess } from './access/access.ts';
 import { Feed } from './cache/feed.ts';
 import { Pages } from './cache/pages.ts';

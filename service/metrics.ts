@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
-import type { ClientOptions, Topology } from '../mysql-client/index.ts';
+import type { ClientOptions, Topology } from '../common/mysql-client/index.ts';
 import type { Feed } from './cache/feed.ts';
 import { collectRuntimeMetrics } from './runtime-metrics.ts';
 

@@ -1,3 +1,4 @@
+import { readShardNumber } from '../common/config/shard-access.ts';
 /**
  * The migration program: applies pending migrations (migrations.ts), restores missing change feed
  * triggers (repair-triggers.ts), prepares the shard (shards/), and exits. It runs separately so
@@ -5,9 +6,8 @@
  * a table.
  */
 import { createLog } from '../common/log.ts';
+import { connect } from '../common/mysql-client/index.ts';
 import { DATABASE, USERS } from '../common/names.ts';
-import { readShardNumber } from '../config/shard-access.ts';
-import { connect } from '../mysql-client/index.ts';
 import { WRONG_SETTINGS, orExit, readMigrationConfig } from './config.ts';
 import { MIGRATIONS } from './migrations.ts';
 import { triggerRepairs } from './repair-triggers.ts';

@@ -1,4 +1,4 @@
-import type { Migration } from '../mysql-client/index.ts';
+import type { Migration } from '../common/mysql-client/index.ts';
 import { TRIGGERS_PROCEDURE } from './cache/coverage.ts';
 import { FEED_TABLE } from './cache/feed-table.ts';
 import * as resources from './resources.ts';

@@ -4,7 +4,7 @@ import {
   type Row,
   type Topology,
   systemClock,
-} from '../mysql-client/index.ts';
+} from '../common/mysql-client/index.ts';
 import { LIST_TRIGGERS, TRIGGERS_PROCEDURE, triggerNames, triggerTimes } from './cache/coverage.ts';
 import * as resources from './resources.ts';
 

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { EPOCH_TABLE, OLD_EPOCH_TABLE } from '../common/names.ts';
-import { value } from '../harness/replication.ts';
-import { lazy } from '../harness/testing/lazy.ts';
-import { type TestWeb, startStack } from '../harness/testing/service/stack.ts';
-import { waitFor } from '../harness/wait.ts';
+import { waitFor } from '../drills/harness/wait.ts';
+import { lazy } from '../testing/fixtures/lazy.ts';
+import { type TestWeb, startStack } from '../testing/fixtures/service/stack.ts';
+import { value } from '../testing/harness/replication.ts';
 import { type StoredValues, resource } from './property/fields-and-order.ts';
 import { ask, sameResponse } from './testing/http.ts';
 

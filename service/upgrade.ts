@@ -1,4 +1,4 @@
-import { KeyReused, type Migration } from '../mysql-client/index.ts';
+import { KeyReused, type Migration } from '../common/mysql-client/index.ts';
 
 /**
  * The schema migration from holdfast 0.1.0. Processes of 0.1.0 may still run during a rolling

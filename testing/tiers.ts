@@ -16,7 +16,7 @@ export type Suite = keyof typeof COMMANDS;
 
 /** The integration tests of `npm test`. They need neither root nor an installed program. */
 export const ESSENTIAL_FILES: readonly string[] = [
-  'backup/restore/restore.integration.test.ts',
+  'data/backup/restore/restore.integration.test.ts',
   'gateway/gateway.integration.test.ts',
   'operator/failover.integration.test.ts',
   'testing/oracle/oracle.integration.test.ts',
@@ -26,13 +26,13 @@ export const ESSENTIAL_FILES: readonly string[] = [
 /** Patterns of the test files that only the release check loads, besides those with only `slowTest`. */
 const RELEASE_FILES: readonly string[] = [
   '**/*.mutants.test.ts',
-  '{backup,import}/kubernetes.*',
+  'data/{backup,import}/kubernetes.*',
   'charts-ts/damaged-member.*',
   'dashboard/{recording,scaling,shards,virtual-ip}.*',
   'operator/{overload,reseed}.*',
   'platform/kubernetes/databases.*',
   'platform/kubernetes/doctor/*',
-  'proof/{bench,conformance}/**',
+  'testing/{bench,conformance}/**',
   'testing/{alerts,compatibility,migration,release-check,suites,upgrade,workloads}/**',
   'testing/partial/{matrix,network,split-brain}.*',
   'testing/rewind/load.*',
@@ -45,7 +45,7 @@ const RELEASE_FILES: readonly string[] = [
  */
 const IDLE_MACHINE_FILES: readonly string[] = [
   'dashboard/dashboard.integration.*',
-  'servers/nginx/{cache,nginx}.integration.*',
+  'common/servers/nginx/{cache,nginx}.integration.*',
   'service/testing/{failover,reads}.*',
   'testing/**/*.cluster.*',
 ];
@@ -55,20 +55,20 @@ const IDLE_MACHINE_FILES: readonly string[] = [
  * files they would take twice as long and approach their timeouts, without shortening the run.
  */
 const MULTI_CORE_FILES: readonly string[] = [
-  'backup/restore/restore.integration.*',
+  'data/backup/restore/restore.integration.*',
   'cli/readme.integration.*',
-  'proof/simulation/*.property.*',
+  'testing/simulation/*.property.*',
 ];
 
 /** Patterns of test files by what they protect, most important first. All others come last. */
 const RANKS: readonly (readonly string[])[] = [
   // Acknowledged writes and stored data.
   [
-    '{backup,import,migrate,operator}/**',
-    '{cli/compat,proof/simulation,servers/sync-proxy,testing/rewind}/**',
+    '{data,operator}/**',
+    '{cli/compat,testing/simulation,common/servers/sync-proxy,testing/rewind}/**',
   ],
   // The results that an application sees.
-  ['{gateway,mysql-client,service}/**', '{proof/consistency,testing/oracle}/**'],
+  ['{gateway,common/mysql-client,service}/**', '{drills/sql,testing/oracle}/**'],
 ];
 
 const matches = (file: string, patterns: readonly string[]): boolean =>

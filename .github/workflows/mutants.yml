@@ -5,7 +5,7 @@ on:
   push:
     branches: [main]
   pull_request:
-    paths: [operator/**, proof/simulation/**, testing/mutants/**]
+    paths: [operator/**, testing/simulation/**, testing/mutants/**]
   workflow_dispatch:
 permissions:
   contents: read

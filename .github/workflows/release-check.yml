@@ -15,8 +15,8 @@ jobs:
       matrix:
         include:
           - { name: drills, rows: '^local/drill/' }
-          - { name: suites, rows: '^local/(proof|testing)/' }
-          - { name: programs, rows: '^local/(?!drill/|proof/|testing/|timed/|benchmark/|production/)' }
+          - { name: suites, rows: '^local/(drills|testing)/' }
+          - { name: programs, rows: '^local/(?!drill/|drills/|testing/|timed/|benchmark/|production/)' }
     runs-on: ubuntu-24.04
     # The drills mount file systems, and create namespaces and cgroups.
     container:

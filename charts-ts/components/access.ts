@@ -1,7 +1,7 @@
 import type { V1Container, V1EnvVar, V1PodSpec } from '@kubernetes/client-node';
+import { isOpenToNodes } from '../../common/config/sections/api.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import { WEB_READY_SERVICE, WORKLOADS, serviceHost } from '../../common/deployment/kubernetes.ts';
-import { isOpenToNodes } from '../../config/sections/api.ts';
-import type { Settings } from '../../config/settings.ts';
 import { variable } from '../pods.ts';
 
 const MOUNT = { name: 'tokens', mountPath: '/etc/holdfast-tokens', readOnly: true };

@@ -6,6 +6,8 @@ import type {
   V1Volume,
   V1VolumeMount,
 } from '@kubernetes/client-node';
+import { backupMode, builtInMiBInPod } from '../../common/config/sections/backup.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import {
   BACKUP_SECRET,
   BACKUP_SECRET_PATH,
@@ -17,8 +19,6 @@ import {
 } from '../../common/deployment/kubernetes.ts';
 import { commandOf } from '../../common/deployment/programs.ts';
 import { USERS } from '../../common/names.ts';
-import { backupMode, builtInMiBInPod } from '../../config/sections/backup.ts';
-import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import {
   HEADLESS,
@@ -91,7 +91,7 @@ const SETTINGS: V1Volume = {
 const SETTINGS_MOUNT: V1VolumeMount = { name: SETTINGS.name, mountPath: '/etc/holdfast-settings' };
 
 /**
- * Tells a recreated backup pod from one on a copied volume (see backup/repository/place.ts). The API
+ * Tells a recreated backup pod from one on a copied volume (see data/backup/repository/place.ts). The API
  * server does not accept a token for this audience.
  */
 const IDENTITY: V1Volume = {
@@ -148,7 +148,7 @@ export function toolContainers(settings: Settings): V1Container[] {
     copying(
       'copy-node',
       'holdfast',
-      '/usr/local/bin/node package.json run.ts node_modules backup common config servers mysql-client operator migrate maintenance',
+      '/usr/local/bin/node package.json run.ts node_modules common data operator platform',
     ),
     copying('copy-restic', 'restic', '/usr/bin/restic /etc/ssl/certs/ca-certificates.crt'),
   ];

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { V1Container, V1PodSpec, V1ServicePort } from '@kubernetes/client-node';
+import type { Settings } from '../../common/config/settings.ts';
 import {
   LABELS,
   PORTS,
@@ -7,10 +8,9 @@ import {
   WORKLOADS,
   serviceHost,
 } from '../../common/deployment/kubernetes.ts';
-import type { Settings } from '../../config/settings.ts';
-import { nginxConf } from '../../servers/nginx/conf.ts';
-import { LEAVING } from '../../servers/nginx/health.ts';
-import { WATCHDOG_SCRIPT } from '../../servers/nginx/watchdog.ts';
+import { nginxConf } from '../../common/servers/nginx/conf.ts';
+import { LEAVING } from '../../common/servers/nginx/health.ts';
+import { WATCHDOG_SCRIPT } from '../../common/servers/nginx/watchdog.ts';
 import {
   checksum,
   disruptionBudget,

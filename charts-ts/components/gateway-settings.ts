@@ -1,4 +1,7 @@
 import type { V1Volume, V1VolumeProjection } from '@kubernetes/client-node';
+import { liveVariables } from '../../common/config/sections/gateway.ts';
+import { MAX_SHARDS } from '../../common/config/sections/shards.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import { passwordVariable } from '../../common/deployment/gateway-settings.ts';
 import {
   CERTIFICATE_SECRET,
@@ -9,9 +12,6 @@ import {
 import { furtherShards, shardNamespace, shardSecret } from '../../common/deployment/shards.ts';
 import { membersText } from '../../common/mysql/members.ts';
 import { USERS } from '../../common/names.ts';
-import { liveVariables } from '../../config/sections/gateway.ts';
-import { MAX_SHARDS } from '../../config/sections/shards.ts';
-import type { Settings } from '../../config/settings.ts';
 import { configMap, type Manifest } from '../objects.ts';
 import { SETTINGS_MOUNT } from '../pods.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import type { V1NetworkPolicy, V1StatefulSet } from '@kubernetes/client-node';
-import { settingsFrom } from '../../config/settings.ts';
+import { settingsFrom } from '../../common/config/settings.ts';
 import { manifestsOf } from '../synth.ts';
 
 const objectOf = (kind: string, gateway: object): unknown =>

@@ -5,11 +5,11 @@ import type {
   V1StatefulSet,
   V1Volume,
 } from '@kubernetes/client-node';
+import type { Settings } from '../../common/config/settings.ts';
 import { SETTINGS_VARIABLE } from '../../common/deployment/gateway-settings.ts';
 import { PORTS, TLS_FILES } from '../../common/deployment/kubernetes.ts';
 import { commandLineOf, commandOf } from '../../common/deployment/programs.ts';
 import { USERS } from '../../common/names.ts';
-import type { Settings } from '../../config/settings.ts';
 import { watchingHosts, withMemberHosts } from '../member-hosts.ts';
 import {
   disruptionBudget,

@@ -1,8 +1,8 @@
 import type { V1Container, V1PodSpec, V1ServicePort } from '@kubernetes/client-node';
+import type { Settings } from '../../common/config/settings.ts';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
 import { commandOf } from '../../common/deployment/programs.ts';
-import type { Settings } from '../../config/settings.ts';
-import type { TlsSettings } from '../../servers/nginx/tls.ts';
+import type { TlsSettings } from '../../common/servers/nginx/tls.ts';
 import { containerBasics, scratch } from '../pods.ts';
 import type { Plain } from './access.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { settingsFrom } from '../../config/settings.ts';
+import { settingsFrom } from '../../common/config/settings.ts';
 import { maintenance, maintenanceRules } from './maintenance.ts';
 
 const DECLARED = { databases: ['shop', 'My_Blog_'], accounts: { Ops: { role: 'admin' } } };

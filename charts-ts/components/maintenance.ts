@@ -1,4 +1,7 @@
 import type { V1Deployment, V1EnvVar, V1PodSpec, V1PolicyRule } from '@kubernetes/client-node';
+import { amountOf } from '../../common/config/quantity.ts';
+import { backupMode } from '../../common/config/sections/backup.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import {
   BACKUP_SECRET,
   CERTIFICATE_SECRET,
@@ -15,9 +18,6 @@ import {
 import { commandOf } from '../../common/deployment/programs.ts';
 import { SHARDS_VARIABLE } from '../../common/deployment/shards.ts';
 import { accountKey, secretNameOf } from '../../common/mysql/database-names.ts';
-import { amountOf } from '../../config/quantity.ts';
-import { backupMode } from '../../config/sections/backup.ts';
-import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import { metaOf, selectorOf, type Manifest } from '../objects.ts';
 import {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { V1NetworkPolicySpec, V1PodTemplateSpec } from '@kubernetes/client-node';
-import { DEFAULTS, settingsFrom } from '../../config/settings.ts';
+import { DEFAULTS, settingsFrom } from '../../common/config/settings.ts';
 import type { RuleFile } from '../monitoring/rules.ts';
 import type { Manifest } from '../objects.ts';
 import { shardSettings } from '../shards.ts';

@@ -1,5 +1,5 @@
+import type { Settings } from '../../common/config/settings.ts';
 import { APP, LABELS } from '../../common/deployment/kubernetes.ts';
-import type { Settings } from '../../config/settings.ts';
 import { connectionsInUse } from '../database-only.ts';
 import { grafanaDashboard } from '../monitoring/grafana.ts';
 import { namespaceRules } from '../monitoring/rules.ts';

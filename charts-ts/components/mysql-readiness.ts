@@ -1,8 +1,8 @@
 import type { V1EnvVar, V1Probe, V1Volume, V1VolumeMount } from '@kubernetes/client-node';
+import type { Settings } from '../../common/config/settings.ts';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
-import type { Settings } from '../../config/settings.ts';
-import { EXIT_PIPE_VARIABLE } from '../../servers/sync-proxy/mysqld-exit.ts';
-import { READINESS_PATH, READINESS_VARIABLE } from '../../servers/sync-proxy/readiness.ts';
+import { EXIT_PIPE_VARIABLE } from '../../common/servers/sync-proxy/mysqld-exit.ts';
+import { READINESS_PATH, READINESS_VARIABLE } from '../../common/servers/sync-proxy/readiness.ts';
 import { SETTINGS_PATH, httpProbe, scratch, variable } from '../pods.ts';
 
 /*

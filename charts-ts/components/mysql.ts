@@ -7,6 +7,8 @@ import type {
   V1StatefulSet,
   V1VolumeMount,
 } from '@kubernetes/client-node';
+import { mebibytes } from '../../common/config/quantity.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import {
   ANNOTATIONS,
   COUNTS,
@@ -21,13 +23,15 @@ import {
 } from '../../common/deployment/kubernetes.ts';
 import { USERS } from '../../common/names.ts';
 import { ROOT } from '../../common/paths.ts';
-import { mebibytes } from '../../config/quantity.ts';
-import type { Settings } from '../../config/settings.ts';
-import { accountStatements, NO_ACCOUNTS, type Account } from '../../servers/mysql/accounts.ts';
-import { defaultZoneStatements } from '../../servers/mysql/default-time-zone.ts';
-import { initFile } from '../../servers/mysql/init-file.ts';
-import { renderOptions } from '../../servers/mysql/options.ts';
-import { sharedSettings } from '../../servers/mysql/settings.ts';
+import {
+  accountStatements,
+  NO_ACCOUNTS,
+  type Account,
+} from '../../common/servers/mysql/accounts.ts';
+import { defaultZoneStatements } from '../../common/servers/mysql/default-time-zone.ts';
+import { initFile } from '../../common/servers/mysql/init-file.ts';
+import { renderOptions } from '../../common/servers/mysql/options.ts';
+import { sharedSettings } from '../../common/servers/mysql/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import {
   HEADLESS,
@@ -148,7 +152,8 @@ ${transactionLimit(settings)}${sharedOf(settings)}!include /run/mysqld/options.c
 `;
 
 /** Reads a script that is shared with the local stack. */
-const shared = (name: string): string => readFileSync(join(ROOT, 'servers/mysql', name), 'utf8');
+const shared = (name: string): string =>
+  readFileSync(join(ROOT, 'common/servers/mysql', name), 'utf8');
 
 /** MySQL's settings and scripts. */
 export const mysqlFiles = (settings: Settings): Record<string, string> => ({

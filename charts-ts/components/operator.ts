@@ -5,6 +5,7 @@ import type {
   V1PodSpec,
   V1PolicyRule,
 } from '@kubernetes/client-node';
+import type { Settings } from '../../common/config/settings.ts';
 import {
   CERTIFICATE_SECRET,
   HISTORY_CONFIG_MAP,
@@ -18,7 +19,6 @@ import {
 import { commandLineOf, commandOf } from '../../common/deployment/programs.ts';
 import { EXPANDABLE_CLAIMS } from '../../common/deployment/volumes.ts';
 import { USERS } from '../../common/names.ts';
-import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import {
   HEADLESS,

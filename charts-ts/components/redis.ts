@@ -5,6 +5,8 @@ import type {
   V1StatefulSet,
   V1StatefulSetSpec,
 } from '@kubernetes/client-node';
+import { countsOf } from '../../common/config/sections/counts.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import {
   MAX_REDIS_PODS,
   PASSWORDS_PATH,
@@ -15,15 +17,13 @@ import {
   podNames,
 } from '../../common/deployment/kubernetes.ts';
 import { REDIS_MASTER, USERS } from '../../common/names.ts';
-import { countsOf } from '../../config/sections/counts.ts';
-import type { Settings } from '../../config/settings.ts';
 import {
   listening,
   redisAccess,
   sentinelAccess,
   sentinelTimeouts,
   sharedRedis,
-} from '../../servers/redis/settings.ts';
+} from '../../common/servers/redis/settings.ts';
 import {
   HEADLESS,
   checksum,

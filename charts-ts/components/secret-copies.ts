@@ -1,6 +1,6 @@
+import type { Settings } from '../../common/config/settings.ts';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { accountKey, secretNameOf } from '../../common/mysql/database-names.ts';
-import type { Settings } from '../../config/settings.ts';
 import type { Manifest } from '../objects.ts';
 import { boundRole, onSecrets } from '../rbac.ts';
 

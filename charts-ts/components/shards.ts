@@ -1,3 +1,4 @@
+import type { Settings } from '../../common/config/settings.ts';
 import {
   APP,
   LABELS,
@@ -11,7 +12,6 @@ import {
   shardNamespace,
   shardSecret,
 } from '../../common/deployment/shards.ts';
-import type { Settings } from '../../config/settings.ts';
 import { HEADLESS, selectorOf, type Manifest } from '../objects.ts';
 import { boundRole, onSecrets, rule } from '../rbac.ts';
 import { shardRules, sharedSecrets } from './maintenance.ts';

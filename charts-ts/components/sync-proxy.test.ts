@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import type { V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
+import { settingsFrom } from '../../common/config/settings.ts';
 import { ROOT } from '../../common/paths.ts';
-import { settingsFrom } from '../../config/settings.ts';
 import { manifestsOf } from '../synth.ts';
 
 /** The pod templates of a workload, by namespace. */

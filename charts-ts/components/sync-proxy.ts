@@ -1,12 +1,12 @@
 import type { V1Container, V1EnvVar, V1HostAlias, V1VolumeMount } from '@kubernetes/client-node';
+import { amountOf } from '../../common/config/quantity.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import { PORTS, SYNC_PROXY, memberHost, podNames } from '../../common/deployment/kubernetes.ts';
 import { commandOf } from '../../common/deployment/programs.ts';
 import { endpointsText } from '../../common/mysql/members.ts';
 import { SYNC_PROXIES_SETTING } from '../../common/mysql/sync-proxy.ts';
 import { LOOPBACK } from '../../common/names.ts';
-import { amountOf } from '../../config/quantity.ts';
-import type { Settings } from '../../config/settings.ts';
-import { SYNC_PROXY_NODE_OPTIONS } from '../../servers/sync-proxy/launch.ts';
+import { SYNC_PROXY_NODE_OPTIONS } from '../../common/servers/sync-proxy/launch.ts';
 import {
   containerBasics,
   healthProbes,

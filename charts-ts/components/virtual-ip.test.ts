@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KubernetesObject, V1DaemonSet } from '@kubernetes/client-node';
 import { Testing } from 'cdk8s';
-import { settingsFrom } from '../../config/settings.ts';
+import { settingsFrom } from '../../common/config/settings.ts';
 import { agentConfig } from '../../operator/virtual-ip/config.ts';
 import { Holdfast } from '../index.ts';
 import { SETTINGS_CONFIG_MAP } from '../recorded-settings.ts';

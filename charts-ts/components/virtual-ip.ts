@@ -5,6 +5,7 @@ import type {
   V1Namespace,
   V1PodSpec,
 } from '@kubernetes/client-node';
+import type { Settings } from '../../common/config/settings.ts';
 import { APP, LABELS, PORTS, VIRTUAL_IP_CONFIG_MAP } from '../../common/deployment/kubernetes.ts';
 import { commandOf } from '../../common/deployment/programs.ts';
 import {
@@ -15,7 +16,6 @@ import {
   VIRTUAL_PORTS,
   virtualIpNamespace,
 } from '../../common/deployment/virtual-ip-pods.ts';
-import type { Settings } from '../../config/settings.ts';
 import type { AgentSettings } from '../../operator/virtual-ip/config.ts';
 import type { Manifest } from '../objects.ts';
 import {

@@ -1,11 +1,11 @@
 import type { V1Volume, V1VolumeMount, V1VolumeProjection } from '@kubernetes/client-node';
+import type { Settings } from '../../common/config/settings.ts';
 import {
   CERTIFICATE_SECRET,
   CERTIFIED,
   WATCHED_CERTIFICATES_PATH,
 } from '../../common/deployment/kubernetes.ts';
 import type { Server } from '../../common/expiry/certificates.ts';
-import type { Settings } from '../../config/settings.ts';
 
 /** The mount of {@link watchedCertificates}. */
 export const WATCHED_MOUNT: V1VolumeMount = {

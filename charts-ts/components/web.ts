@@ -1,4 +1,5 @@
 import type { V1Container, V1EnvVar, V1PodSpec, V1Volume } from '@kubernetes/client-node';
+import type { Settings } from '../../common/config/settings.ts';
 import {
   COUNTS,
   LABELS,
@@ -11,7 +12,6 @@ import {
 } from '../../common/deployment/kubernetes.ts';
 import { commandOf } from '../../common/deployment/programs.ts';
 import { API_PATH, CACHE_LAYERS, USERS } from '../../common/names.ts';
-import type { Settings } from '../../config/settings.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import {
   HEADLESS,

@@ -1,4 +1,4 @@
-import type { Settings } from '../../config/settings.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import {
   type Component,
   jobOf,

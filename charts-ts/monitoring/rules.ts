@@ -1,5 +1,5 @@
+import type { Settings } from '../../common/config/settings.ts';
 import { APP } from '../../common/deployment/kubernetes.ts';
-import type { Settings } from '../../config/settings.ts';
 import { alertsFor } from './alerts.ts';
 import { componentsOf, isPerShard, shardsOf, type Component } from './targets.ts';
 

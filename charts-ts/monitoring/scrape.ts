@@ -1,5 +1,5 @@
+import type { Settings } from '../../common/config/settings.ts';
 import { APP, LABELS } from '../../common/deployment/kubernetes.ts';
-import type { Settings } from '../../config/settings.ts';
 import { componentsOf, jobOf, PORT_NAMES, SCRAPE_SECONDS, shardsOf } from './targets.ts';
 
 /** The meta label under which Prometheus's service discovery exposes a pod label. */

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { supervisorClient } from '../../common/servers/mysql/client.ts';
 import { run } from '../../common/system/run.ts';
-import { startCluster, waitUntilHealthy } from '../../harness/cluster.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { startMembers, testPrograms } from '../../harness/servers.ts';
-import { waitFor } from '../../harness/wait.ts';
-import { supervisorClient } from '../../servers/mysql/client.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { startCluster, waitUntilHealthy } from '../../testing/harness/cluster.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { startMembers, testPrograms } from '../../testing/harness/servers.ts';
 import { slowTest } from '../../testing/tiers.ts';
 
 /** Two polls with a pause that exceeds the global wait_timeout. Prints their results. */

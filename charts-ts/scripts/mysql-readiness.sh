@@ -52,7 +52,7 @@ free_space_statement() {
 
 # --- in one long-lived session, for mysql.sh, which defines `run`, `say` and `nap` ---
 
-# The sync proxy serves the file's first line while it is recent: see servers/sync-proxy/readiness.ts.
+# The sync proxy serves the file's first line while it is recent: see common/servers/sync-proxy/readiness.ts.
 # The file is not truncated, so that a probe never finds it empty.
 record_readiness() {
   recorded=

@@ -215,7 +215,7 @@ kill_on_request() {
 }
 
 # Keeps a named pipe open until mysqld begins to exit, which the sync proxy reports to the operator.
-# See servers/sync-proxy/mysqld-exit.ts.
+# See common/servers/sync-proxy/mysqld-exit.ts.
 signal_exit() {
   [ -n "${MYSQLD_EXIT_PIPE:-}" ] || return 0
   [ -p "$MYSQLD_EXIT_PIPE" ] || mkfifo "$MYSQLD_EXIT_PIPE" || return

@@ -4,11 +4,11 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startupText } from '../../backup/restore/restored-options.ts';
 import { ROOT } from '../../common/paths.ts';
+import { untilPipeCloses } from '../../common/servers/sync-proxy/mysqld-exit.ts';
 import { run } from '../../common/system/run.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { untilPipeCloses } from '../../servers/sync-proxy/mysqld-exit.ts';
+import { startupText } from '../../data/backup/restore/restored-options.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 
 /** The functions of the pod's script that span several lines, without the code that starts mysqld. */
 const FUNCTIONS = readFileSync(join(import.meta.dirname, 'mysql.sh'), 'utf8')
@@ -34,7 +34,7 @@ test('a pod logs the release of its reserve, and publishes the new free space', 
   mkdirSync(join(volume, 'data'));
   for (const name of ['reserve-running', 'data/reserve.requested.incomplete'])
     writeFileSync(join(volume, name), '');
-  const scripts = join(ROOT, 'servers/mysql');
+  const scripts = join(ROOT, 'common/servers/mysql');
   assert.deepEqual(await run(['bash', '--posix', '-c', ONE_ROUND, 'bash', volume, scripts]), {
     stdout: '32768\n',
     stderr: 'has a full volume, so it has deleted the file reserve-running\n',
@@ -63,7 +63,15 @@ test("a pod starts with a restored backup's options, and mysql.config overrides 
     `\0\xff${text}\0`,
     'latin1',
   );
-  const argv = ['bash', '--posix', '-c', PREPARE, 'bash', volume, join(ROOT, 'servers/mysql')];
+  const argv = [
+    'bash',
+    '--posix',
+    '-c',
+    PREPARE,
+    'bash',
+    volume,
+    join(ROOT, 'common/servers/mysql'),
+  ];
   const linesWith = async (env: Record<string, string>): Promise<string[]> =>
     (await run(argv, { env })).stdout.trim().split('\n');
   const restored = ['loose_collation_server = "utf8mb4_bin"', 'loose_sql_mode = "ANSI"'];

@@ -1,7 +1,7 @@
 # Prints the first settings of a Sentinel. They name the peers of the default counts. It discovers
 # others through the master, and the operator then corrects its quorum and its peers.
 
-# The same as sentinelId in servers/redis/settings.ts.
+# The same as sentinelId in common/servers/redis/settings.ts.
 sentinel_id() {
   digest=$(printf 'holdfast %s' "$1" | sha1sum)
   echo "${digest%% *}"

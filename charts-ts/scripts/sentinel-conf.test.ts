@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { suite, test } from 'node:test';
+import { MAX_COUNTS } from '../../common/config/sections/counts.ts';
+import { DEFAULTS } from '../../common/config/settings.ts';
 import { MAX_REDIS_PODS } from '../../common/deployment/kubernetes.ts';
-import { MAX_COUNTS } from '../../config/sections/counts.ts';
-import { DEFAULTS } from '../../config/settings.ts';
-import { sentinelId } from '../../servers/redis/settings.ts';
+import { sentinelId } from '../../common/servers/redis/settings.ts';
 import { redisFiles } from '../components/redis.ts';
 
 const LIMIT = { timeout: 20_000 };

@@ -3,12 +3,12 @@ import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { settingsFrom } from '../../common/config/settings.ts';
 import { CERTIFICATE_SECRET, SECRET, certifiedNames } from '../../common/deployment/kubernetes.ts';
 import { newSecret, SECRET_KEYS } from '../../common/security/secrets.ts';
-import { settingsFrom } from '../../config/settings.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import { planCertificates } from '../../operator/kubernetes/certificate.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { manifestsOf } from '../synth.ts';
 
 const KUBECTL_MS = 60_000;

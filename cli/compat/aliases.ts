@@ -236,8 +236,8 @@ async function jsonFile(draft: Draft): Promise<Word | undefined> {
 }
 
 async function isDrillOperand({ value = '' }: Word): Promise<boolean> {
-  const { SCENARIOS } = await import('../../proof/drills/scenarios.ts');
-  const { CLUSTER_SCENARIOS } = await import('../../proof/drills/kubernetes/scenarios.ts');
+  const { SCENARIOS } = await import('../../drills/scenarios.ts');
+  const { CLUSTER_SCENARIOS } = await import('../../drills/kubernetes/scenarios.ts');
   return (
     ['all', 'list', 'chaos'].includes(value) ||
     [...SCENARIOS, ...CLUSTER_SCENARIOS].some(({ name }) => name === value)

@@ -9,7 +9,7 @@ import { checkOut, missingFields, requiring } from './testing/release.ts';
 
 /** The public modules of release 0.2, which the manuals tell users to import. */
 const OF_0_2 = [
-  'mysql-client/index.ts',
+  'common/mysql-client/index.ts',
   'service/resource/resource.ts',
   'service/resource/field-types.ts',
 ];
@@ -49,7 +49,7 @@ for (const [commit, modules] of Object.entries(MODULES))
     },
   );
 
-const SETTINGS = 'config/holdfast.schema.json';
+const SETTINGS = 'common/config/holdfast.schema.json';
 for (const [commit, schema] of [
   ['033fbba', SETTINGS],
   ['a998e23a', SETTINGS],

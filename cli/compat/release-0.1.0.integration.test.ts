@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { ROOT } from '../../common/paths.ts';
 import { run } from '../../common/system/run.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import {
   checkOut,
   manifestsIn,

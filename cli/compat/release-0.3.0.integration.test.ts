@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { createConnection } from 'mysql2/promise';
 import { programPath } from '../../common/paths.ts';
 import { run } from '../../common/system/run.ts';
-import { value } from '../../harness/replication.ts';
+import { value } from '../../testing/harness/replication.ts';
 import {
   checkOut,
   manifestsIn,

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startCli } from '../../harness/cli.ts';
-import { untilState, value } from '../../harness/replication.ts';
-import { connectAsRoot } from '../../harness/stack.ts';
-import { startPlainServer } from '../../harness/stock-server.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { startCli } from '../../drills/harness/cli.ts';
+import { connectAsRoot } from '../../drills/harness/stack.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import { recordFile } from '../../platform/local/stack/file-store.ts';
+import { untilState, value } from '../../testing/harness/replication.ts';
+import { startPlainServer } from '../../testing/harness/stock-server.ts';
 import { checkOut, openWorkspace, queryRestored, requiring, succeed } from './testing/release.ts';
 
 const COMMIT = 'a998e23a';

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { LEASE_TABLE } from '../../common/names.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { value } from '../../harness/replication.ts';
-import { connectAsRoot } from '../../harness/stack.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { connectAsRoot } from '../../drills/harness/stack.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { value } from '../../testing/harness/replication.ts';
 import {
   checkOut,
   missingFields,

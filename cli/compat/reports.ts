@@ -1,4 +1,4 @@
-import type { Report } from '../../proof/report.ts';
+import type { Report } from '../../drills/report.ts';
 
 const withVictim = <T extends { readonly failedOnBroken: number }>(figures: T) => ({
   ...figures,

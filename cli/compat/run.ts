@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync, mkdirSync, statSync, writeFileSync }
 import { dirname, join } from 'node:path';
 import { pathFrom, UsageError } from '../../common/terminal/command.ts';
 import { stampNow } from '../../common/terminal/reports.ts';
-import { reportFilters } from '../../proof/report.ts';
+import { reportFilters } from '../../drills/report.ts';
 import { failureOf } from '../failure.ts';
 import { run } from '../program.ts';
 import { translate, type Translation } from './aliases.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import { shardBasePort } from '../../common/config/sections/shards.ts';
 import { builtInToken } from '../../common/security/api-token.ts';
-import { shardBasePort } from '../../config/sections/shards.ts';
 import { openDashboard, type OpenDashboard } from '../../dashboard/server/open.ts';
 import type { LoadData, ShardAccess } from '../../dashboard/server/proof.ts';
 import { ThisMachine } from '../../dashboard/server/this-machine.ts';

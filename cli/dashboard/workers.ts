@@ -4,4 +4,4 @@ import { programPath } from '../../common/paths.ts';
 export const DASHBOARD_WORKER: string = programPath('cli/dashboard/thread.ts');
 
 /** The worker that sends test requests while the dashboard is open, and checks the responses. */
-export const LOAD_WORKER: string = programPath('proof/live/load-thread.ts');
+export const LOAD_WORKER: string = programPath('drills/api/live/load-thread.ts');

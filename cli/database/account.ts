@@ -1,17 +1,17 @@
+import { scopeReason } from '../../common/config/sections/accounts.ts';
 import { accountKey, checkUserName, type Role } from '../../common/mysql/database-names.ts';
 import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
-import { scopeReason } from '../../config/sections/accounts.ts';
-import { wantedAccount } from '../../maintenance/databases/declared.ts';
-import { listAccounts } from '../../maintenance/databases/observe.ts';
-import { credentialsOfUser } from '../../maintenance/databases/passwords.ts';
+import { wantedAccount } from '../../platform/maintenance/databases/declared.ts';
+import { listAccounts } from '../../platform/maintenance/databases/observe.ts';
+import { credentialsOfUser } from '../../platform/maintenance/databases/passwords.ts';
 import {
   hasAccount,
   adapterAt,
   shardForAccount,
   shardOf,
-} from '../../maintenance/databases/placement.ts';
-import { onPrimary } from '../../maintenance/databases/primary.ts';
+} from '../../platform/maintenance/databases/placement.ts';
+import { onPrimary } from '../../platform/maintenance/databases/primary.ts';
 import { adaptersOf, installationOf, listAll } from './adapters.ts';
 import { createAccount } from './create.ts';
 import { checkCopy, databasesIn, type Options } from './options.ts';

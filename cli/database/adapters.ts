@@ -5,13 +5,13 @@ import { Kube } from '../../common/kubernetes-client/client.ts';
 import { DATABASE } from '../../common/names.ts';
 import type { Where } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
-import type { Databases } from '../../maintenance/databases/home.ts';
-import { hasDatabase } from '../../maintenance/databases/observe.ts';
-import { adapterAt, shardsWith } from '../../maintenance/databases/placement.ts';
-import { onPrimary, type Query } from '../../maintenance/databases/primary.ts';
 import { kubernetesDatabases } from '../../platform/kubernetes/databases.ts';
 import { installedShards } from '../../platform/kubernetes/shards.ts';
 import { localHomes } from '../../platform/local/databases/home.ts';
+import type { Databases } from '../../platform/maintenance/databases/home.ts';
+import { hasDatabase } from '../../platform/maintenance/databases/observe.ts';
+import { adapterAt, shardsWith } from '../../platform/maintenance/databases/placement.ts';
+import { onPrimary, type Query } from '../../platform/maintenance/databases/primary.ts';
 import { whereOf } from '../options/shard.ts';
 
 /**

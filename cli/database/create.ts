@@ -1,10 +1,10 @@
 import type { Where } from '../../common/terminal/command.ts';
-import { changeText, type Created } from '../../maintenance/databases/create.ts';
-import { keyOf, type Wanted } from '../../maintenance/databases/home.ts';
-import type { DatabasesRequest } from '../../maintenance/databases/next.ts';
-import { createOnShard, adapterAt } from '../../maintenance/databases/placement.ts';
-import { newRecord } from '../../maintenance/record.ts';
-import { follow } from '../../maintenance/request.ts';
+import { changeText, type Created } from '../../platform/maintenance/databases/create.ts';
+import { keyOf, type Wanted } from '../../platform/maintenance/databases/home.ts';
+import type { DatabasesRequest } from '../../platform/maintenance/databases/next.ts';
+import { createOnShard, adapterAt } from '../../platform/maintenance/databases/placement.ts';
+import { newRecord } from '../../platform/maintenance/record.ts';
+import { follow } from '../../platform/maintenance/request.ts';
 import { platformAt } from '../operations/running-stack.ts';
 import type { DatabaseAdapters } from './adapters.ts';
 

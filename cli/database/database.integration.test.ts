@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { connectSql } from '../../harness/sql.ts';
-import { TestStack } from '../../harness/testing/stack.ts';
-import { ensureDatabase } from '../../maintenance/databases/create.ts';
-import { rotatePassword } from '../../maintenance/databases/passwords.ts';
-import { onPrimary, type Primary } from '../../maintenance/databases/primary.ts';
+import { connectSql } from '../../drills/harness/sql.ts';
 import { localDatabases } from '../../platform/local/databases/home.ts';
+import { ensureDatabase } from '../../platform/maintenance/databases/create.ts';
+import { rotatePassword } from '../../platform/maintenance/databases/passwords.ts';
+import { onPrimary, type Primary } from '../../platform/maintenance/databases/primary.ts';
+import { TestStack } from '../../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { slowTest } from '../../testing/tiers.ts';
 
 const LIMIT = { timeout: 400_000 };

@@ -3,16 +3,16 @@ import { checkDatabaseName, checkUserName } from '../../common/mysql/database-na
 import { newSecret } from '../../common/security/secrets.ts';
 import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
-import { urlOf } from '../../maintenance/databases/home.ts';
-import { hasDatabase, listDatabases } from '../../maintenance/databases/observe.ts';
+import { refuseSuppliedPassword } from '../../platform/kubernetes/databases.ts';
+import { urlOf } from '../../platform/maintenance/databases/home.ts';
+import { hasDatabase, listDatabases } from '../../platform/maintenance/databases/observe.ts';
 import {
   currentCredentials,
   discardOldPassword,
   rotatePassword,
-} from '../../maintenance/databases/passwords.ts';
-import { hasAccount, adapterAt, shardOf } from '../../maintenance/databases/placement.ts';
-import { onPrimary } from '../../maintenance/databases/primary.ts';
-import { refuseSuppliedPassword } from '../../platform/kubernetes/databases.ts';
+} from '../../platform/maintenance/databases/passwords.ts';
+import { hasAccount, adapterAt, shardOf } from '../../platform/maintenance/databases/placement.ts';
+import { onPrimary } from '../../platform/maintenance/databases/primary.ts';
 import {
   holdersOf,
   adaptersOf,

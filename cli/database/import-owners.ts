@@ -2,11 +2,11 @@ import { Problem } from '../../common/errors/problem.ts';
 import { isReservedDatabase } from '../../common/mysql/database-names.ts';
 import { print, type Where } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
-import type { Plan } from '../../import/plan.ts';
-import { adopt } from '../../maintenance/databases/adopt.ts';
-import { ownersOf } from '../../maintenance/databases/observe.ts';
-import { adapterAt } from '../../maintenance/databases/placement.ts';
-import { onPrimary } from '../../maintenance/databases/primary.ts';
+import type { Plan } from '../../data/import/plan.ts';
+import { adopt } from '../../platform/maintenance/databases/adopt.ts';
+import { ownersOf } from '../../platform/maintenance/databases/observe.ts';
+import { adapterAt } from '../../platform/maintenance/databases/placement.ts';
+import { onPrimary } from '../../platform/maintenance/databases/primary.ts';
 import { adaptersOf, installationOf } from './adapters.ts';
 
 /**

@@ -3,12 +3,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { FOLLOWER_USER } from '../../common/names.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { connectSql } from '../../harness/sql.ts';
-import { TestStack } from '../../harness/testing/stack.ts';
-import { applierOn } from '../../migrate/access/applier.ts';
-import { clusterServer } from '../../migrate/server.ts';
+import { applierOn } from '../../data/migrate/access/applier.ts';
+import { clusterServer } from '../../data/migrate/server.ts';
+import { connectSql } from '../../drills/harness/sql.ts';
 import { localDatabases } from '../../platform/local/databases/home.ts';
+import { TestStack } from '../../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 
 const directory = temporaryDirectory('holdfast-policies-');
 let stack: TestStack;

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { DEFAULT_MAX_PAUSE_MS } from '../../migrate/cutover/pause.ts';
+import { DEFAULT_MAX_PAUSE_MS } from '../../data/migrate/cutover/pause.ts';
 import { decimal, does, oneMore, path } from '../options/arguments.ts';
 
 const YES = ['-y, --yes', 'do not prompt for confirmation'] as const;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Refused } from '../../migrate/errors.ts';
-import type { MigrationStatus } from '../../migrate/state.ts';
+import { Refused } from '../../data/migrate/errors.ts';
+import type { MigrationStatus } from '../../data/migrate/state.ts';
 import { rethrowWithStatus } from './explain.ts';
 
 const TIMEOUT = new Refused('The follower has not caught up within 30 s.');

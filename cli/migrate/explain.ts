@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../common/errors/problem.ts';
-import { NOT_CAUGHT_UP } from '../../migrate/errors.ts';
-import type { MigrationStatus } from '../../migrate/state.ts';
+import { NOT_CAUGHT_UP } from '../../data/migrate/errors.ts';
+import type { MigrationStatus } from '../../data/migrate/state.ts';
 import { statusText } from './watch.ts';
 
 type ReadStatus = () => Promise<MigrationStatus | null | undefined>;

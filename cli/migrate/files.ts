@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { getSystemErrorMessage } from 'node:util';
+import { readTextFile } from '../../common/config/text-file.ts';
 import { UsageError } from '../../common/terminal/command.ts';
-import { readTextFile } from '../../config/text-file.ts';
 
 /**
  * Reads an option's file. The error omits the path, in case the user passed the password instead.

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ROOT } from '../../common/paths.ts';
-import { startCli, stdoutOf } from '../../harness/cli.ts';
-import { startPlainServer } from '../../harness/stock-server.ts';
+import { startCli, stdoutOf } from '../../drills/harness/cli.ts';
+import { startPlainServer } from '../../testing/harness/stock-server.ts';
 import { grantsIn, startStack, TestBed } from '../../testing/migration/fixtures/test-bed.ts';
 
 const GUIDE = readFileSync(join(ROOT, 'docs/guides/migrate.md'), 'utf8');

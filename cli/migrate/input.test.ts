@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { authority } from '../../harness/certificate.ts';
-import { runCli } from '../../harness/cli.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { runCli } from '../../drills/harness/cli.ts';
+import { authority } from '../../testing/harness/certificate.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { readCaFile, readPasswordFile } from './files.ts';
 import { parseSource } from './source.ts';
 

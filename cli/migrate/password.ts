@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { pathFrom, UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
-import type { AccountPasswords } from '../../migrate/access/known-passwords.ts';
+import type { AccountPasswords } from '../../data/migrate/access/known-passwords.ts';
 import { readPasswordFile } from './files.ts';
 
 const VARIABLE = 'HOLDFAST_SOURCE_PASSWORD';

@@ -3,9 +3,9 @@ import type { Named } from '../../common/sql/token-cursor.ts';
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { printable } from '../../common/terminal/printable.ts';
-import { RECOPY_ACCEPTED, requestStep } from '../../maintenance/migrate/request.ts';
-import { Refused } from '../../migrate/errors.ts';
-import { parseTable, pathOf } from '../../migrate/recopy/names.ts';
+import { Refused } from '../../data/migrate/errors.ts';
+import { parseTable, pathOf } from '../../data/migrate/recopy/names.ts';
+import { RECOPY_ACCEPTED, requestStep } from '../../platform/maintenance/migrate/request.ts';
 import { detachOnInterrupt, targetAt } from './target.ts';
 import { untilCaughtUp } from './watch.ts';
 

@@ -1,5 +1,5 @@
 import { EXIT, UsageError, type Where } from '../../common/terminal/command.ts';
-import { requestStart } from '../../maintenance/migrate/request.ts';
+import { requestStart } from '../../platform/maintenance/migrate/request.ts';
 import { readCaFile } from './files.ts';
 import { accountPasswordsOf, passwordInArguments, passwordOf } from './password.ts';
 import { parseSource, splitNames } from './source.ts';

@@ -1,9 +1,9 @@
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { isConfirmed } from '../../common/terminal/confirm.ts';
-import { serverOf } from '../../maintenance/databases/home.ts';
-import { adapterAt } from '../../maintenance/databases/placement.ts';
-import { sourceName } from '../../maintenance/migrate/logins.ts';
-import { isRecovery, requestStep } from '../../maintenance/migrate/request.ts';
+import { serverOf } from '../../platform/maintenance/databases/home.ts';
+import { adapterAt } from '../../platform/maintenance/databases/placement.ts';
+import { sourceName } from '../../platform/maintenance/migrate/logins.ts';
+import { isRecovery, requestStep } from '../../platform/maintenance/migrate/request.ts';
 import { adaptersOf } from '../database/adapters.ts';
 import { rethrowWithStatus } from './explain.ts';
 import { parseReplica, splitNames } from './source.ts';

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NotRunningError, Problem } from '../../common/errors/problem.ts';
 import { plainProgress } from '../../common/terminal/progress.ts';
-import { describeMigration } from '../../migrate/describe.ts';
-import { Broken } from '../../migrate/errors.ts';
-import type { MigrationStatus } from '../../migrate/state.ts';
+import { describeMigration } from '../../data/migrate/describe.ts';
+import { Broken } from '../../data/migrate/errors.ts';
+import type { MigrationStatus } from '../../data/migrate/state.ts';
 import type { Target } from './target.ts';
 
 const POLL_MS = 500;

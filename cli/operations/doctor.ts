@@ -1,6 +1,6 @@
+import { loadSettings, printWarnings, type Sources } from '../../common/config/load.ts';
 import { withTarget } from '../../common/errors/hints.ts';
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
-import { loadSettings, printWarnings, type Sources } from '../../config/load.ts';
 import { passes } from '../../platform/doctor/finding.ts';
 import { reportLines, type Report } from '../../platform/doctor/report.ts';
 

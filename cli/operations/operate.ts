@@ -12,7 +12,7 @@ import { EXIT, print, UsageError, type Where } from '../../common/terminal/comma
 import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
 import { plainProgress } from '../../common/terminal/progress.ts';
-import { switchoverCommand } from '../../maintenance/switchover.ts';
+import { switchoverCommand } from '../../platform/maintenance/switchover.ts';
 import { healthProblems } from '../../platform/status/health.ts';
 import { statusLines } from '../../platform/status/status-lines.ts';
 import { stackAt } from './running-stack.ts';

@@ -1,5 +1,5 @@
 import { EXIT, print, UsageError, type Where } from '../../common/terminal/command.ts';
-import { requestOperation } from '../../maintenance/request.ts';
+import { requestOperation } from '../../platform/maintenance/request.ts';
 import { platformAt } from './running-stack.ts';
 
 /** `holdfast passwords change`: rotates the generated MySQL and Redis passwords. */

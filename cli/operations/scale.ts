@@ -1,11 +1,11 @@
-import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import {
   COUNT_PATHS,
   parseCounts,
   TIERS,
   type Counts,
   type WantedCounts,
-} from '../../config/sections/counts.ts';
+} from '../../common/config/sections/counts.ts';
+import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { stackAt } from './running-stack.ts';
 
 const countsText = (counts: WantedCounts): string =>

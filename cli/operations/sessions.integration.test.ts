@@ -9,12 +9,12 @@ import { run as runProgram } from '../../common/system/run.ts';
 import { BinlogClient, CDC } from '../../gateway/testing/binlog-client.ts';
 import { outcomeOf, run } from '../../gateway/testing/queries.ts';
 import { openCursor, prepare, RawClient } from '../../gateway/testing/raw-client.ts';
-import { SHOP } from '../../harness/gateway.ts';
-import { skipWithout } from '../../harness/stock-server.ts';
-import { set, TestStack } from '../../harness/testing/stack.ts';
 import { requestCommand, responseIn } from '../../platform/kubernetes/sessions.ts';
 import { localSessions } from '../../platform/local/sessions.ts';
 import type { SessionsView, SessionView } from '../../platform/sessions/view.ts';
+import { set, TestStack } from '../../testing/fixtures/stack.ts';
+import { SHOP } from '../../testing/harness/gateway.ts';
+import { skipWithout } from '../../testing/harness/stock-server.ts';
 import { slowTest } from '../../testing/tiers.ts';
 
 const OPTIONS = { timeout: 170_000 };

@@ -4,23 +4,23 @@ import { findIncompatible } from '../../common/sql/incompatible.ts';
 import { EXIT, print, UsageError, type Where } from '../../common/terminal/command.ts';
 import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { plainProgress } from '../../common/terminal/progress.ts';
-import { rootOn } from '../../import/cluster.ts';
-import type { Upgrade } from '../../maintenance/installation.ts';
-import type { OperationRecord, RecordStore } from '../../maintenance/record.ts';
-import { refusal, requestOperation } from '../../maintenance/request.ts';
+import { rootOn } from '../../data/import/cluster.ts';
+import type { Upgrade } from '../../platform/maintenance/installation.ts';
+import type { OperationRecord, RecordStore } from '../../platform/maintenance/record.ts';
+import { refusal, requestOperation } from '../../platform/maintenance/request.ts';
 import {
   check,
   QUERIES_MS,
   refuse,
   type Checked,
   type Checking,
-} from '../../maintenance/upgrade/check.ts';
+} from '../../platform/maintenance/upgrade/check.ts';
 import {
   NOTHING_TO_UNDO,
   whyIrreversible,
   type RollbackRequest,
-} from '../../maintenance/upgrade/next-rollback.ts';
-import { RESUME, type UpgradeRequest } from '../../maintenance/upgrade/next.ts';
+} from '../../platform/maintenance/upgrade/next-rollback.ts';
+import { RESUME, type UpgradeRequest } from '../../platform/maintenance/upgrade/next.ts';
 import { platformAt, stackAt } from './running-stack.ts';
 
 interface Options extends Where {

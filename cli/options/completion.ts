@@ -19,7 +19,7 @@ compdef _holdfast holdfast`,
 
 const drills = async (): Promise<readonly string[]> => [
   'all',
-  ...(await import('../../proof/drills/scenarios.ts')).SCENARIOS.map(({ name }) => name),
+  ...(await import('../../drills/scenarios.ts')).SCENARIOS.map(({ name }) => name),
 ];
 
 /**
@@ -32,7 +32,7 @@ const NAMES: Readonly<Record<string, (dataDir: string) => Promise<readonly strin
   bench: async () => [
     'all',
     'peers',
-    ...(await import('../../proof/bench/main.ts')).CASES.map(({ name }) => name),
+    ...(await import('../../testing/bench/main.ts')).CASES.map(({ name }) => name),
   ],
   logs: async (dataDir) => (await import('../../platform/local/commands/logs.ts')).logsOf(dataDir),
 };

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../../common/paths.ts';
-import { hasEnded, untilPrinted } from '../../harness/cli.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { hasEnded, untilPrinted } from '../../drills/harness/cli.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { startInstallation } from './testing/installation.ts';
 
@@ -174,7 +174,7 @@ slowTest(
       password: stack.passwords.root,
       multipleStatements: true,
     });
-    const everything = readFileSync(join(ROOT, 'migrate/copy/testing/everything.sql'), 'utf8');
+    const everything = readFileSync(join(ROOT, 'data/migrate/copy/testing/everything.sql'), 'utf8');
     await root.query(`SET ROLE ALL; CREATE DATABASE every; USE every;
     CREATE TABLE large (a LONGBLOB); INSERT INTO large VALUES (REPEAT(RANDOM_BYTES(1000), 9000)); ${everything}
       CREATE TABLE gone (a INT); CREATE VIEW invalid AS SELECT a FROM gone; DROP TABLE gone`);

@@ -1,18 +1,21 @@
-import { targetOf } from '../../backup/repository/catalog.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import { storedName } from '../../common/mysql/stored-names.ts';
 import { EXIT, print, UsageError, type Where } from '../../common/terminal/command.ts';
 import { plainProgress } from '../../common/terminal/progress.ts';
-import type { Cluster, Root } from '../../import/cluster.ts';
-import { cleanUp } from '../../import/connect.ts';
-import { DumpFile } from '../../import/dump/file.ts';
-import { Existing } from '../../import/existing.ts';
-import { Import } from '../../import/import.ts';
-import { storesLowerCaseNames } from '../../import/name-case.ts';
-import { check, Plan } from '../../import/plan.ts';
-import { asRootOnPrimary } from '../../import/primary.ts';
-import { brokenKeys, missingDefiners } from '../../maintenance/restore/references.ts';
-import { type ExportRequest, UNREPLICATED_VARIABLES } from '../../maintenance/restore/request.ts';
+import { targetOf } from '../../data/backup/repository/catalog.ts';
+import type { Cluster, Root } from '../../data/import/cluster.ts';
+import { cleanUp } from '../../data/import/connect.ts';
+import { DumpFile } from '../../data/import/dump/file.ts';
+import { Existing } from '../../data/import/existing.ts';
+import { Import } from '../../data/import/import.ts';
+import { storesLowerCaseNames } from '../../data/import/name-case.ts';
+import { check, Plan } from '../../data/import/plan.ts';
+import { asRootOnPrimary } from '../../data/import/primary.ts';
+import { brokenKeys, missingDefiners } from '../../platform/maintenance/restore/references.ts';
+import {
+  type ExportRequest,
+  UNREPLICATED_VARIABLES,
+} from '../../platform/maintenance/restore/request.ts';
 import { importTarget } from '../database/adapters.ts';
 import { transferToOwners } from '../database/import-owners.ts';
 import { contents, counted, interruption } from '../database/import.ts';

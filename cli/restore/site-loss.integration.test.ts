@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runCli } from '../../harness/cli.ts';
-import { set, TestStack } from '../../harness/testing/stack.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { runCli } from '../../drills/harness/cli.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { set, TestStack } from '../../testing/fixtures/stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { startInstallation } from './testing/installation.ts';
 

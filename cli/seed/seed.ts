@@ -1,10 +1,10 @@
+import { readConfig } from '../../common/config/environment.ts';
 import { needsApi } from '../../common/deployment/database-only.ts';
 import { Problem } from '../../common/errors/problem.ts';
+import { connect } from '../../common/mysql-client/index.ts';
 import { MEMBERS_SETTING, type MemberAddress } from '../../common/mysql/members.ts';
 import { DATABASE, USERS } from '../../common/names.ts';
 import { EXIT, print } from '../../common/terminal/command.ts';
-import { readConfig } from '../../config/environment.ts';
-import { connect } from '../../mysql-client/index.ts';
 import { requireStatus } from '../../platform/local/commands/running.ts';
 import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../../platform/local/stack/layout.ts';

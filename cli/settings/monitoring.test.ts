@@ -3,9 +3,9 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
-import { runCli } from '../../harness/cli.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { runCli } from '../../drills/harness/cli.ts';
 import { openDataDirectory } from '../../platform/local/stack/data-directory.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 
 const data = temporaryDirectory('holdfast-monitoring-');
 

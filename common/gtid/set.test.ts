@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { largeGtidSet } from '../../harness/testing/gtids.ts';
+import { largeGtidSet } from '../../testing/fixtures/gtids.ts';
 import {
   abbreviateGtidSet,
   contains,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { entryOf, processIn } from './classify.ts';
 import { Collector } from './collector.ts';
 import type { HistoryEntry, SessionCounts } from './entry.ts';

@@ -1,4 +1,4 @@
-/* servers/mysql/rewind.sh follows the same convention when it changes a `server_uuid`. */
+/* common/servers/mysql/rewind.sh follows the same convention when it changes a `server_uuid`. */
 
 /**
  * Returns the 25 hex digits of a `server_uuid` that identify a member's copy of the data. These

@@ -1,6 +1,6 @@
 /**
  * When a file whose name begins like this appears in the data directory of a full member, the
- * supervising process releases the reserve: see servers/mysql/reserve.sh.
+ * supervising process releases the reserve: see common/servers/mysql/reserve.sh.
  */
 export const RESERVE_REQUEST_FILE = 'reserve.requested';
 

@@ -3,7 +3,7 @@
  *
  * - `server/` polls the stack (`stack.ts`) through a platform adapter (`this-machine.ts`,
  *   `on-kubernetes.ts`), and serves events and commands over HTTP (`server.ts`). `proof.ts` runs
- *   the test clients of `proof/live/`. `live.ts` connects these modules.
+ *   the test clients of `drills/api/live/`. `live.ts` connects these modules.
  * - `server/server.ts` decides who gets what, and `server/public.ts` lists what needs no key.
  * - `server/view.ts` and `server/log.ts` arrange what `holdfast status` and `holdfast events` show.
  *   The dashboard has no opinion of its own: to change what it says, change `platform/status/`.

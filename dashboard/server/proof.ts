@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import type { TlsPeer } from '../../mysql-client/connections/encryption.ts';
+import type { TlsPeer } from '../../common/mysql-client/connections/encryption.ts';
 import type { Load, Moment, DashboardEvent, Verdict } from '../protocol.ts';
 
 /**

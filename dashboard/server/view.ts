@@ -1,10 +1,10 @@
 import { NotRunningError } from '../../common/errors/problem.ts';
+import type { VirtualIpView } from '../../common/servers/keepalived/status.ts';
 import { headlineOf, shardLevel } from '../../platform/status/headline.ts';
 import { processProblem } from '../../platform/status/health.ts';
 import { statusNotes } from '../../platform/status/status-lines.ts';
 import { conditionOf } from '../../platform/status/table.ts';
 import type { StatusView } from '../../platform/status/view.ts';
-import type { VirtualIpView } from '../../servers/keepalived/status.ts';
 import type { Part, View, VirtualIp } from '../protocol.ts';
 import { changeOf } from './log.ts';
 import type { Card, Observed } from './platform.ts';

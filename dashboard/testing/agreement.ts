@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual, stripVTControlCharacters } from 'node:util';
 import type { Page } from 'playwright-core';
-import type { TestStack } from '../../harness/testing/stack.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import { localHistory } from '../../platform/local/history/read.ts';
 import { historyLines } from '../../platform/status/history.ts';
 import { statusLines } from '../../platform/status/status-lines.ts';
+import type { TestStack } from '../../testing/fixtures/stack.ts';
 
 /** What the page and the terminal must both say. */
 interface Reading {

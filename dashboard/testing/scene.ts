@@ -1,4 +1,4 @@
-import type { VirtualIpView } from '../../servers/keepalived/status.ts';
+import type { VirtualIpView } from '../../common/servers/keepalived/status.ts';
 import type { GatewayView, Moment, DashboardEvent, Order } from '../protocol.ts';
 import { Recording } from '../server/recording.ts';
 import { serveDashboard } from '../server/server.ts';

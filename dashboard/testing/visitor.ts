@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import type { DashboardEvent, FaultOrder, Order, View } from '../protocol.ts';
 
 /** A headless dashboard client that receives events and sends commands like a browser. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Log } from '../../mysql-client/log.ts';
-import type { Topology } from '../../mysql-client/topology/topology.ts';
+import type { Log } from '../../common/mysql-client/log.ts';
+import type { Topology } from '../../common/mysql-client/topology/topology.ts';
 import { FairShare, TICK_MS, type Charge } from '../decide/fair-share.ts';
 import { WriteLimit } from '../decide/write-limit.ts';
 import type { GatewayMetrics } from '../metrics.ts';

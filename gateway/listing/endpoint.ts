@@ -1,9 +1,9 @@
 import type { RequestListener } from 'node:http';
 import { passwordVariable } from '../../common/deployment/gateway-settings.ts';
 import { sessionsToken } from '../../common/deployment/sessions-api.ts';
+import type { Log } from '../../common/mysql-client/log.ts';
 import { LOOPBACK } from '../../common/names.ts';
 import { isSame } from '../../common/system/status-server.ts';
-import type { Log } from '../../mysql-client/log.ts';
 import type { Gateway } from '../gateway.ts';
 import type { LiveSettings } from '../settings.ts';
 import { listSessions } from './list.ts';

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { unlessAborted } from '../../mysql-client/async.ts';
+import { unlessAborted } from '../../common/mysql-client/async.ts';
 import type { Credential } from '../login/credentials.ts';
 import type { Connector } from '../session/connection/connector.ts';
 import type { GatewaySession } from '../session/session.ts';

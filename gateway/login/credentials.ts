@@ -1,5 +1,5 @@
-import type { Member } from '../../mysql-client/connections/connections.ts';
-import type { Topology } from '../../mysql-client/topology/topology.ts';
+import type { Member } from '../../common/mysql-client/connections/connections.ts';
+import type { Topology } from '../../common/mysql-client/topology/topology.ts';
 import type { Account } from '../backend.ts';
 import { coalesced } from '../coalesced.ts';
 import { ServerError } from '../errors.ts';

@@ -1,4 +1,4 @@
-import { unlessAborted } from '../../mysql-client/async.ts';
+import { unlessAborted } from '../../common/mysql-client/async.ts';
 
 /** Enough concurrent logins to hide network latency. More would compete for the member's CPU. */
 const CONCURRENCY = 8;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
-import { GatewayBed, SHOP } from '../../harness/gateway.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { GatewayBed, SHOP } from '../../testing/harness/gateway.ts';
 import { outcomeOf, rows, run, untilRunning, value } from '../testing/queries.ts';
 import {
   closeStatement,

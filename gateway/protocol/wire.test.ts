@@ -6,7 +6,7 @@ import { describe, test, type TestContext } from 'node:test';
 import { connect as connectTls, createSecureContext, TLSSocket } from 'node:tls';
 import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import { makeAuthority, makeCertificate } from '../../common/security/certificate.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import { ConnectionLost } from '../errors.ts';
 import { CAPABILITY, COM, MAX_PAYLOAD } from './constants.ts';
 import { insertInto, KEEPABLE_BYTES, LARGE_BYTES } from './large-command.ts';

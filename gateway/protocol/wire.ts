@@ -1,8 +1,8 @@
 import { connect, type Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ProtocolError } from '../../common/errors/protocol-error.ts';
+import { between } from '../../common/mysql-client/async.ts';
 import type { Endpoint } from '../../common/mysql/members.ts';
-import { between } from '../../mysql-client/async.ts';
 import { ConnectionLost } from '../errors.ts';
 import { algorithmOf, Compression, FRAME_BYTES } from './compression.ts';
 import { ERRNO, MAX_PAYLOAD } from './constants.ts';

@@ -1,6 +1,6 @@
-import type { Member } from '../../mysql-client/connections/connections.ts';
-import type { Log } from '../../mysql-client/log.ts';
-import type { Topology } from '../../mysql-client/topology/topology.ts';
+import type { Member } from '../../common/mysql-client/connections/connections.ts';
+import type { Log } from '../../common/mysql-client/log.ts';
+import type { Topology } from '../../common/mysql-client/topology/topology.ts';
 import type { Activity } from '../activity.ts';
 import type { Announcements } from '../announcements.ts';
 import type { ReplayBarrier } from '../barrier.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { parseGtidSet } from '../../common/gtid/set.ts';
-import { Random } from '../../proof/random.ts';
+import { Random } from '../../drills/random.ts';
 import { isBeyondOwn, TagPool } from './pool.ts';
 
 const UUID = '11111111-2222-3333-4444-555555555555';

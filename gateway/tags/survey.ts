@@ -1,5 +1,5 @@
 import { parseGtidSet, type GtidSet } from '../../common/gtid/set.ts';
-import type { Primary, Topology } from '../../mysql-client/topology/topology.ts';
+import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
 import type { Source } from '../decide/commits.ts';
 import { ConnectionLost } from '../errors.ts';
 import { runOn } from '../primary.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Primary, Topology } from '../../mysql-client/topology/topology.ts';
+import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
 import { ConnectionLost } from '../errors.ts';
 import type { Lease } from '../lease.ts';
 import { loginError } from '../primary.ts';

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { Primary, Topology } from '../../mysql-client/topology/topology.ts';
+import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
 import { loginError, runOn } from '../primary.ts';
 import { TICKET_KEY } from '../procedures/sessions.ts';
 

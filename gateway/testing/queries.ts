@@ -1,5 +1,5 @@
 import type { Connection } from 'mysql2/promise';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 
 export const rows = async (connection: Connection, sql: string): Promise<unknown[][]> =>
   (await connection.query({ sql, rowsAsArray: true }))[0] as unknown[][];

@@ -1,5 +1,5 @@
 import { publicEncrypt } from 'node:crypto';
-import { SHOP } from '../../harness/gateway.ts';
+import { SHOP } from '../../testing/harness/gateway.ts';
 import { ConnectionLost } from '../errors.ts';
 import { BASE_CAPABILITIES, CAPABILITY, COM, HEADER, STATUS } from '../protocol/constants.ts';
 import {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, ResultSetHeader, RowDataPacket } from 'mysql2/promise';
-import { Clients } from '../../harness/clients.ts';
+import { Clients } from '../../testing/harness/clients.ts';
 
 type Row = RowDataPacket & { id: number; token: string };
 type Write = (connection: Connection, table: string, token: string) => Promise<number>;

@@ -1,4 +1,4 @@
-import type { MemberPool } from '../../mysql-client/connections/connections.ts';
+import type { MemberPool } from '../../common/mysql-client/connections/connections.ts';
 import { MAX_LAG_MS } from '../replicas.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { MemberPool } from '../../mysql-client/connections/connections.ts';
-import type { Log } from '../../mysql-client/log.ts';
+import type { MemberPool } from '../../common/mysql-client/connections/connections.ts';
+import type { Log } from '../../common/mysql-client/log.ts';
 import { ServerError } from '../errors.ts';
 import { CHECK_LIMITS } from '../procedures/sessions.ts';
 import { readLoad } from './replica-load.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Member } from '../../mysql-client/connections/connections.ts';
+import type { Member } from '../../common/mysql-client/connections/connections.ts';
 import { Backend } from '../backend.ts';
 import { COM } from '../protocol/constants.ts';
 import { integer, join, queryPacket } from '../protocol/packets.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Log } from '../../mysql-client/log.ts';
-import type { Topology } from '../../mysql-client/topology/topology.ts';
+import type { Log } from '../../common/mysql-client/log.ts';
+import type { Topology } from '../../common/mysql-client/topology/topology.ts';
 import type { GatewayMetrics } from '../metrics.ts';
 import { WarmingReplica } from './replica.ts';
 import type { Sample } from './sample.ts';

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
-import { GatewayBed } from '../../harness/gateway.ts';
-import type { TestMember } from '../../harness/servers.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { GatewayBed } from '../../testing/harness/gateway.ts';
+import type { TestMember } from '../../testing/harness/servers.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { rows, run, value } from '../testing/queries.ts';
 

@@ -1,5 +1,5 @@
 import { contains } from '../../common/gtid/set.ts';
-import { EPOCH_LEASE_MS } from '../../mysql-client/topology/epoch-lease.ts';
+import { EPOCH_LEASE_MS } from '../../common/mysql-client/topology/epoch-lease.ts';
 import type { Failover } from '../decide/decision.ts';
 import { epochAfterLoss, nextEpoch } from '../decide/epoch.ts';
 import { everything, type ReachableMember } from '../decide/observation.ts';

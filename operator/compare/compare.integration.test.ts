@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { waitUntilHealthy, writeInto } from '../../harness/cluster.ts';
-import { cluster, operator } from '../../harness/testing/operator/shared-cluster.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { cluster, operator } from '../../testing/fixtures/operator/shared-cluster.ts';
+import { waitUntilHealthy, writeInto } from '../../testing/harness/cluster.ts';
 import { valueOnEach } from '../testing/root.ts';
 import { clientOf } from '../testing/status.ts';
 import { listTables } from './listing.ts';

@@ -1,5 +1,5 @@
+import type { TableName } from '../../common/servers/mysql/columns.ts';
 import { qualified } from '../../common/sql/quote.ts';
-import type { TableName } from '../../servers/mysql/columns.ts';
 import type { AdminSession } from '../mysql/session.ts';
 
 const DEADLINE_MS = 30_000;

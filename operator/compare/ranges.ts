@@ -1,5 +1,5 @@
+import type { Reader } from '../../common/servers/mysql/columns.ts';
 import { literal, quoted } from '../../common/sql/quote.ts';
-import type { Reader } from '../../servers/mysql/columns.ts';
 import type { ListedTable } from './listing.ts';
 
 /** Part of a table, as SQL conditions. */

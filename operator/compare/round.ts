@@ -1,7 +1,7 @@
 import { NO_TIMEOUT_MS } from '../../common/async/no-timeout.ts';
 import type { MemberAddress } from '../../common/mysql/members.ts';
 import { waitersOf } from '../../common/mysql/waiters.ts';
-import type { Reader } from '../../servers/mysql/columns.ts';
+import type { Reader } from '../../common/servers/mysql/columns.ts';
 import type { Access } from '../mysql/poller.ts';
 import { align, UNLOCK } from './align.ts';
 import { MemberSessions } from './sessions.ts';

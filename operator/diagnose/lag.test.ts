@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseGtidSet } from '../../common/gtid/set.ts';
 import { run } from '../../common/system/run.ts';
-import { largeGtidSet } from '../../harness/testing/gtids.ts';
+import { largeGtidSet } from '../../testing/fixtures/gtids.ts';
 import { PrimaryHistory, type LagPosition } from './lag.ts';
 
 const position = (last: number, at: number): LagPosition => ({

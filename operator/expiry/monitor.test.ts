@@ -3,7 +3,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { makeAuthority, makeCertificate } from '../../common/security/certificate.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { ExpiryMonitor } from './monitor.ts';
 import { certificateFile } from './sources.ts';
 

@@ -6,7 +6,7 @@ import { pino } from 'pino';
 import { kubectl } from '../../charts-ts/testing/namespace.ts';
 import type { Api } from '../../common/kubernetes-client/api.ts';
 import { SECRET_KEYS } from '../../common/security/secrets.ts';
-import { STRICT, waitFor } from '../../harness/wait.ts';
+import { STRICT, waitFor } from '../../drills/harness/wait.ts';
 import { operatorConfig } from '../config.ts';
 import { type Host, CLOCK, startOperator, type Operator } from '../operator.ts';
 import { CertificateReconciler } from './certificate.ts';

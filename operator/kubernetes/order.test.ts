@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { operatorToken } from '../../common/deployment/operator-api.ts';
-import { startCli } from '../../harness/cli.ts';
+import { startCli } from '../../drills/harness/cli.ts';
 import { requestFor } from './order-aliases.ts';
 
 const LIMIT = { timeout: 30_000 };

@@ -1,7 +1,7 @@
 import type { V1Pod } from '@kubernetes/client-node';
+import { PLAINTEXT_KEY } from '../../common/config/plaintext.ts';
 import { APP, LABELS } from '../../common/deployment/kubernetes.ts';
 import type { Api, List, Paths } from '../../common/kubernetes-client/api.ts';
-import { PLAINTEXT_KEY } from '../../config/plaintext.ts';
 import { servingPrimary } from '../decide/roles.ts';
 import { requireTls } from '../mysql/require-tls.ts';
 import type { Operator } from '../operator.ts';

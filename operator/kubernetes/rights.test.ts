@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { V1PolicyRule, V1Role } from '@kubernetes/client-node';
 import { manifestsOf } from '../../charts-ts/synth.ts';
-import { DEFAULTS } from '../../config/settings.ts';
+import { DEFAULTS } from '../../common/config/settings.ts';
 
 const manifests = Object.values(manifestsOf(DEFAULTS)).flat() as readonly V1Role[];
 

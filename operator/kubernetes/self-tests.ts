@@ -10,7 +10,7 @@ import {
   type Verdict,
 } from '../../common/health/self-test.ts';
 import type { Pod } from '../../common/kubernetes-client/api.ts';
-import { testNginx } from '../../servers/nginx/health.ts';
+import { testNginx } from '../../common/servers/nginx/health.ts';
 import type { PodHealth } from '../view.ts';
 import type { Pods } from './pods.ts';
 import { isReady } from './prober.ts';

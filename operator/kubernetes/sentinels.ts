@@ -11,7 +11,7 @@ import {
   serviceHost,
 } from '../../common/deployment/kubernetes.ts';
 import type { Api, Paths } from '../../common/kubernetes-client/api.ts';
-import { reconcileSentinels } from '../../servers/redis/sentinel-group.ts';
+import { reconcileSentinels } from '../../common/servers/redis/sentinel-group.ts';
 import { replicasOf, type RedisSets, type Scalable } from './counts.ts';
 import type { LeaseRenewer } from './lease-renewer.ts';
 import type { Pods } from './pods.ts';

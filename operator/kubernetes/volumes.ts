@@ -1,3 +1,4 @@
+import { mebibytes } from '../../common/config/quantity.ts';
 import { APP, LABELS } from '../../common/deployment/kubernetes.ts';
 import { EXPANDABLE_CLAIMS, GROW_TO_ANNOTATION } from '../../common/deployment/volumes.ts';
 import {
@@ -10,7 +11,6 @@ import {
 } from '../../common/kubernetes-client/api.ts';
 import { ignoreMissing } from '../../common/kubernetes-client/client.ts';
 import type { Claim } from '../../common/kubernetes-client/resources.ts';
-import { mebibytes } from '../../config/quantity.ts';
 import type { Journal } from '../journal.ts';
 
 /* Applies `storage.growTo`, which the manifests carry as an annotation of the StatefulSet. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Api } from '../../common/kubernetes-client/api.ts';
-import { STRICT, waitFor } from '../../harness/wait.ts';
+import { STRICT, waitFor } from '../../drills/harness/wait.ts';
 import { CLOCK } from '../operator.ts';
 import { Pods } from './pods.ts';
 import { cuttableApi, makeNamespace, type CutApi, type TestNamespace } from './testing/cluster.ts';

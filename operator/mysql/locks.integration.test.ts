@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, test } from 'node:test';
 import { MEMBER_LOCK, USERS } from '../../common/names.ts';
-import { value } from '../../harness/replication.ts';
-import { startMembers } from '../../harness/servers.ts';
-import { STRICT, waitFor } from '../../harness/wait.ts';
+import { STRICT, waitFor } from '../../drills/harness/wait.ts';
+import { value } from '../../testing/harness/replication.ts';
+import { startMembers } from '../../testing/harness/servers.ts';
 import { forTask, type Context } from '../act/context.ts';
 import { CLOCK } from '../operator.ts';
 import { MemberControl } from './control.ts';

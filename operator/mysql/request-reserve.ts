@@ -10,7 +10,7 @@ const NAME = 'innodb_buffer_pool_filename';
 /**
  * Asks a full member to release its reserve. Like the kill request of `rewind-messages.ts`, this
  * dumps the buffer pool under a marker's name, which needs no lock. On a full disk the dump fails,
- * but truncates the file that servers/mysql/reserve.sh has prepared.
+ * but truncates the file that common/servers/mysql/reserve.sh has prepared.
  */
 export async function requestReserve(session: AdminSession, clock: Clock): Promise<void> {
   await session.query(

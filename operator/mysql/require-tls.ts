@@ -1,5 +1,5 @@
 import { USERS } from '../../common/names.ts';
-import { requirementStatement } from '../../servers/mysql/accounts.ts';
+import { requirementStatement } from '../../common/servers/mysql/accounts.ts';
 import type { AdminSession } from './session.ts';
 
 const STATEMENT_MS = 5000;

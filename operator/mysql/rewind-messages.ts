@@ -6,7 +6,7 @@ import type { MemberControl } from './control.ts';
 
 /*
  * The operator's side of the protocol that tells a crashed old primary where to truncate its binary
- * log. The other side is servers/mysql/rewind.sh. The operator and the script can both reach the
+ * log. The other side is common/servers/mysql/rewind.sh. The operator and the script can both reach the
  * new primary, so they exchange messages in user variables there. A user variable can be set only
  * by its own session, and disappears when that session ends.
  */

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EPOCH_TABLE, USERS } from '../../common/names.ts';
-import { openReplication } from '../../harness/replication.ts';
-import { startMembers } from '../../harness/servers.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { openReplication } from '../../testing/harness/replication.ts';
+import { startMembers } from '../../testing/harness/servers.ts';
 import { DeadlineError, openSession, SessionError } from './session.ts';
 import { askStatus } from './status.ts';
 

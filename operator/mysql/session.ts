@@ -1,16 +1,16 @@
 import { createConnection, type Connection, type QueryError } from 'mysql2';
 import { startDump } from '../../common/binlog/dump-packets.ts';
 import { TLS_FILES } from '../../common/deployment/kubernetes.ts';
-import type { Endpoint, MemberAddress } from '../../common/mysql/members.ts';
-import { cutOff, wasGreeted } from '../../mysql-client/connections/cut-off.ts';
+import { cutOff, wasGreeted } from '../../common/mysql-client/connections/cut-off.ts';
 import {
   driverOptions,
   encrypted,
   hasEncrypted,
   hasFallenBack,
   type Encryption,
-} from '../../mysql-client/connections/encryption.ts';
-import { LATE_LOGIN_MS } from '../../mysql-client/topology/latency.ts';
+} from '../../common/mysql-client/connections/encryption.ts';
+import { LATE_LOGIN_MS } from '../../common/mysql-client/topology/latency.ts';
+import type { Endpoint, MemberAddress } from '../../common/mysql/members.ts';
 
 /**
  * The idle time before TCP keepalive probes begin, in ms. A dead connection is closed ten seconds

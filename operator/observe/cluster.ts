@@ -1,5 +1,5 @@
+import { Latency } from '../../common/mysql-client/topology/latency.ts';
 import { quorum } from '../../common/mysql/members.ts';
-import { Latency } from '../../mysql-client/topology/latency.ts';
 import { SILENCE_MS } from '../decide/decide.ts';
 import { needsDiskProbe } from '../decide/disk.ts';
 import { highestRow, isRowPending } from '../decide/epoch.ts';

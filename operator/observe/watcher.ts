@@ -1,6 +1,6 @@
+import { Latency } from '../../common/mysql-client/topology/latency.ts';
 import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { ProxyRoute } from '../../common/mysql/sync-proxy.ts';
-import { Latency } from '../../mysql-client/topology/latency.ts';
 import type { Contact, MemberStatus } from '../decide/observation.ts';
 import { isDiskFull, syncsWithoutCommits } from '../mysql/full-disk.ts';
 import { WAS_RESET, wasResetBetween } from '../mysql/gap.ts';

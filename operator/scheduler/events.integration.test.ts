@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
+import { STRICT, waitFor } from '../../drills/harness/wait.ts';
+import { cluster, operator, within } from '../../testing/fixtures/operator/shared-cluster.ts';
 import {
   anotherPrimary,
   purgeBinlogs,
   takeDown,
   textsOf,
   waitUntilHealthy,
-} from '../../harness/cluster.ts';
-import { cluster, operator, within } from '../../harness/testing/operator/shared-cluster.ts';
-import { STRICT, waitFor } from '../../harness/wait.ts';
+} from '../../testing/harness/cluster.ts';
 import { clientOf } from '../testing/status.ts';
 
 /** Timeout for a member to start, or to be re-seeded, on a busy machine. */

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { anotherPrimary, stateOf, waitUntilHealthy } from '../../harness/cluster.ts';
-import { cluster, operator, primary } from '../../harness/testing/operator/shared-cluster.ts';
-import { STRICT, waitFor } from '../../harness/wait.ts';
+import { STRICT, waitFor } from '../../drills/harness/wait.ts';
+import { cluster, operator, primary } from '../../testing/fixtures/operator/shared-cluster.ts';
+import { anotherPrimary, stateOf, waitUntilHealthy } from '../../testing/harness/cluster.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { runSwitchover } from '../switchover.ts';
 

@@ -1,9 +1,9 @@
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RowDataPacket } from 'mysql2';
+import { STRICT, waitFor } from '../../drills/harness/wait.ts';
 import { outcomeOf } from '../../gateway/testing/queries.ts';
-import type { TestMember } from '../../harness/servers.ts';
-import { STRICT, waitFor } from '../../harness/wait.ts';
+import type { TestMember } from '../../testing/harness/servers.ts';
 
 /**
  * Creates commits that hang while waiting for a replica's acknowledgment. Stops the replicas'

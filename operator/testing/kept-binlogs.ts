@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { argvOf } from '../../common/system/run.ts';
-import { testPrograms, type TestMember } from '../../harness/servers.ts';
+import { testPrograms, type TestMember } from '../../testing/harness/servers.ts';
 
 /** What `mysqlbinlog` prints for the binary logs in a member's `binlogs-kept`, with their rows. */
 export async function readKeptBinlogs({ directory }: TestMember): Promise<string> {

@@ -3,11 +3,11 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { DATABASE, EPOCH_TABLE, USERS } from '../../common/names.ts';
-import { Clients } from '../../harness/clients.ts';
-import { waitUntilHealthy, type TestCluster } from '../../harness/cluster.ts';
-import { TEST_PASSWORDS, type TestMember } from '../../harness/servers.ts';
-import { connectSql, type SqlSession } from '../../harness/sql.ts';
-import { type WaitOptions, STRICT, waitFor } from '../../harness/wait.ts';
+import { connectSql, type SqlSession } from '../../drills/harness/sql.ts';
+import { type WaitOptions, STRICT, waitFor } from '../../drills/harness/wait.ts';
+import { Clients } from '../../testing/harness/clients.ts';
+import { waitUntilHealthy, type TestCluster } from '../../testing/harness/cluster.ts';
+import { TEST_PASSWORDS, type TestMember } from '../../testing/harness/servers.ts';
 import type { Operator } from '../operator.ts';
 import { valueOnEach } from './root.ts';
 

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import type { RowDataPacket } from 'mysql2/promise';
 import { argvOf } from '../../common/system/run.ts';
-import { TEST_PASSWORDS, testPrograms, type TestMember } from '../../harness/servers.ts';
+import { TEST_PASSWORDS, testPrograms, type TestMember } from '../../testing/harness/servers.ts';
 
 /** Runs statements as root in a new session, and then closes the session. */
 export async function asRoot(member: TestMember, sql: string): Promise<void> {

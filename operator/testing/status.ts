@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { operatorToken } from '../../common/deployment/operator-api.ts';
-import { TEST_PASSWORDS } from '../../harness/servers.ts';
-import { STRICT, waitFor } from '../../harness/wait.ts';
+import { STRICT, waitFor } from '../../drills/harness/wait.ts';
+import { TEST_PASSWORDS } from '../../testing/harness/servers.ts';
 import type { Operator } from '../operator.ts';
 import type { OperatorView } from '../view.ts';
 

@@ -1,7 +1,7 @@
 import { readdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import type { TestMember } from '../../harness/servers.ts';
-import { strace, SYNC_CALLS } from '../../harness/strace.ts';
+import type { TestMember } from '../../testing/harness/servers.ts';
+import { strace, SYNC_CALLS } from '../../testing/harness/strace.ts';
 
 /** Detaches from the process, and returns how often it synced the file. */
 type Detach = () => Promise<number>;

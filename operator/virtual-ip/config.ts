@@ -1,5 +1,5 @@
-import { readConfig, text, type Variables } from '../../config/environment.ts';
-import type { VirtualIpSettings } from '../../config/sections/virtual-ip.ts';
+import { readConfig, text, type Variables } from '../../common/config/environment.ts';
+import type { VirtualIpSettings } from '../../common/config/sections/virtual-ip.ts';
 
 /** A TCP port of the virtual IP, and the port of the edge pod to which it leads. */
 export interface ForwardedPort {

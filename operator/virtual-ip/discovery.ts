@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ConfigError } from '../../common/config/environment.ts';
 import { APP, EDGE_NODE_LABEL, LABELS, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { Api, defaultKubeConfig, pathsOf, type List } from '../../common/kubernetes-client/api.ts';
-import { ConfigError } from '../../config/environment.ts';
 import { Pods } from '../kubernetes/pods.ts';
 import { PodWatch } from '../kubernetes/watch.ts';
 import type { Clock } from '../ports.ts';

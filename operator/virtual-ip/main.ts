@@ -4,16 +4,16 @@
  *
  * - discovery.ts: tracks the edge nodes (members.ts) and this node's edge pods (local-edges.ts)
  * - forward.ts: maintains the DNAT rules
- * - servers/keepalived/: the agent that configures and runs keepalived
+ * - common/servers/keepalived/: the agent that configures and runs keepalived
  */
 
 import { networkInterfaces } from 'node:os';
+import { ConfigError } from '../../common/config/environment.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import { ApiError } from '../../common/kubernetes-client/api.ts';
+import { runAgent } from '../../common/servers/keepalived/agent.ts';
+import type { NodeSettings } from '../../common/servers/keepalived/node.ts';
 import type { Program } from '../../common/system/run.ts';
-import { ConfigError } from '../../config/environment.ts';
-import { runAgent } from '../../servers/keepalived/agent.ts';
-import type { NodeSettings } from '../../servers/keepalived/node.ts';
 import { agentConfig, type AgentConfig } from './config.ts';
 import { Discovery } from './discovery.ts';
 import { Forwarder } from './forward.ts';

@@ -1,9 +1,9 @@
 import { BlockList, isIPv4 } from 'node:net';
 import type { NetworkInterfaceInfo } from 'node:os';
+import { ConfigError } from '../../common/config/environment.ts';
+import { priorityOf, type VirtualIpSettings } from '../../common/config/sections/virtual-ip.ts';
 import { EDGE_NODE_LABEL } from '../../common/deployment/kubernetes.ts';
 import { PRIORITY_LABEL } from '../../common/deployment/virtual-ip-pods.ts';
-import { ConfigError } from '../../config/environment.ts';
-import { priorityOf, type VirtualIpSettings } from '../../config/sections/virtual-ip.ts';
 
 /** The fields of a Kubernetes Node that the agent reads. */
 export interface EdgeNode {

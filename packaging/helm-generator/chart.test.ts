@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { parseAllDocuments } from 'yaml';
 import { manifestsOf } from '../../charts-ts/synth.ts';
+import { settingsFrom } from '../../common/config/settings.ts';
 import { ROOT } from '../../common/paths.ts';
-import { settingsFrom } from '../../config/settings.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
 import packageJson from '../../package.json' with { type: 'json' };
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { CONTROLLER_RULES } from './controller.ts';
 import { CRD } from './crd.ts';
 

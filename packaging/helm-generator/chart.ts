@@ -4,6 +4,9 @@ import { stringify } from 'yaml';
 import { copyAccess } from '../../charts-ts/components/secret-copies.ts';
 import type { Manifest } from '../../charts-ts/objects.ts';
 import { manifestsOf } from '../../charts-ts/synth.ts';
+import { forEditors } from '../../common/config/json-schema.ts';
+import { SCHEMA } from '../../common/config/schema.ts';
+import { DEFAULTS } from '../../common/config/settings.ts';
 import {
   API_GROUP,
   API_VERSION,
@@ -14,9 +17,6 @@ import {
 import { NEVER_DELETED } from '../../common/deployment/gitops.ts';
 import { APP, LABELS } from '../../common/deployment/kubernetes.ts';
 import { SHARD_OF_LABEL } from '../../common/deployment/shards.ts';
-import { forEditors } from '../../config/json-schema.ts';
-import { SCHEMA } from '../../config/schema.ts';
-import { DEFAULTS } from '../../config/settings.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import {
   CONTROLLER_POLICY,

@@ -11,6 +11,7 @@ import {
   variable,
 } from '../../charts-ts/pods.ts';
 import { boundRole, onSecrets, rule } from '../../charts-ts/rbac.ts';
+import { DEFAULTS } from '../../common/config/settings.ts';
 import {
   API_GROUP,
   CONTROLLER,
@@ -20,7 +21,6 @@ import {
 } from '../../common/deployment/custom-resource.ts';
 import { LABELS } from '../../common/deployment/kubernetes.ts';
 import { commandOf } from '../../common/deployment/programs.ts';
-import { DEFAULTS } from '../../config/settings.ts';
 import { computed, literal, value } from './template.ts';
 
 /* The objects that run the controller, with placeholders for the chart's values. */

@@ -1,4 +1,7 @@
 import type { Manifest } from '../../charts-ts/objects.ts';
+import type { Node } from '../../common/config/kinds.ts';
+import { QUANTITY } from '../../common/config/quantity.ts';
+import { SCHEMA } from '../../common/config/schema.ts';
 import {
   API_GROUP,
   API_VERSION,
@@ -7,9 +10,6 @@ import {
   RESOURCE_PLURAL,
 } from '../../common/deployment/custom-resource.ts';
 import { NEVER_DELETED, NEVER_SUBSTITUTED } from '../../common/deployment/gitops.ts';
-import type { Node } from '../../config/kinds.ts';
-import { QUANTITY } from '../../config/quantity.ts';
-import { SCHEMA } from '../../config/schema.ts';
 
 /*
  * The CRD describes the settings, and leaves their validation to the controller. Helm never upgrades

@@ -1,5 +1,5 @@
 import { seriesOf } from '../../common/mysql/series.ts';
-import { describeMigration } from '../../migrate/describe.ts';
+import { describeMigration } from '../../data/migrate/describe.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import {
   BACKUP_CUT_OFF,

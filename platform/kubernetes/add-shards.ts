@@ -6,7 +6,7 @@ import { SHARD_OF_LABEL, furtherShards, shardNamespace } from '../../common/depl
 import { Problem } from '../../common/errors/problem.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { run, type RunError } from '../../common/system/run.ts';
-import { checkGrowth } from '../../maintenance/shards/next.ts';
+import { checkGrowth } from '../maintenance/shards/next.ts';
 import { installedSettings } from './installed-settings.ts';
 import { installedShards } from './shards.ts';
 

@@ -1,8 +1,8 @@
 import { stringify } from 'yaml';
 import { recordedSettings, type RecordedSettings } from '../../charts-ts/recorded-settings.ts';
-import { bufferPoolFor } from '../../config/memory.ts';
-import type { Settings } from '../../config/settings.ts';
-import { setAt, type Tree } from '../../config/tree.ts';
+import { bufferPoolFor } from '../../common/config/memory.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import { setAt, type Tree } from '../../common/config/tree.ts';
 
 /** The Helm values with which the controller generates the same manifests as `settings` do. */
 export function valuesOf(settings: Settings): Tree {

@@ -1,9 +1,9 @@
+import type { Settings } from '../../common/config/settings.ts';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { shardNamespace } from '../../common/deployment/shards.ts';
 import { NotRunningError, Problem } from '../../common/errors/problem.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { UsageError } from '../../common/terminal/command.ts';
-import type { Settings } from '../../config/settings.ts';
 import { annotationOf, HELD, imageOf, isUpgrading, type Members } from './installation/releases.ts';
 import { installedSettings } from './installed-settings.ts';
 import { installedShards, parentOf } from './shards.ts';

@@ -1,8 +1,8 @@
+import { readConfig, text } from '../../common/config/environment.ts';
 /* The main program of the Helm chart's Deployment. It is safe to kill at any time. */
 import { CONTROLLER, CONTROLLER_IMAGE_VARIABLE } from '../../common/deployment/custom-resource.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { print } from '../../common/terminal/command.ts';
-import { readConfig, text } from '../../config/environment.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import { Controller } from './controller/controller.ts';
 import { Leadership } from './installation/lease.ts';

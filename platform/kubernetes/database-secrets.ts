@@ -3,15 +3,15 @@ import { Problem } from '../../common/errors/problem.ts';
 import { hasStatus } from '../../common/kubernetes-client/api.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { secretNameOf } from '../../common/mysql/database-names.ts';
-import { keyOf, type Credentials, type CredentialStore } from '../../maintenance/databases/home.ts';
+import { keyOf, type Credentials, type CredentialStore } from '../maintenance/databases/home.ts';
 import {
   checkShard,
   credentialsIn,
   shardAnnotations,
   updatedSecret,
   type Secret,
-} from '../../maintenance/databases/secret.ts';
-import { passwordIn } from '../../maintenance/databases/supplied-password.ts';
+} from '../maintenance/databases/secret.ts';
+import { passwordIn } from '../maintenance/databases/supplied-password.ts';
 import { secretValues } from './objects.ts';
 
 /**

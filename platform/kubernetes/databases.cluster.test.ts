@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after } from 'node:test';
-import { backupSecret } from '../../backup/testing/s3-pod.ts';
 import { removeNamespace, kubectl } from '../../charts-ts/testing/namespace.ts';
-import { connectSql } from '../../harness/sql.ts';
-import { waitFor } from '../../harness/wait.ts';
-import { Kubectl } from '../../proof/drills/kubernetes/kubectl.ts';
+import { backupSecret } from '../../data/backup/testing/s3-pod.ts';
+import { connectSql } from '../../drills/harness/sql.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { Kubectl } from '../../drills/kubernetes/kubectl.ts';
 import { IMAGE, Installation, MYSQL_ONLY } from '../../testing/kubernetes/fixtures/installation.ts';
 import { killReconciler } from '../../testing/kubernetes/fixtures/maintenance.ts';
 import { slowTest } from '../../testing/tiers.ts';
@@ -51,7 +51,7 @@ const until = (what: string, holds: () => Promise<boolean>) => waitFor(what, hol
 function startApplication(): void {
   const labels = { 'holdfast/client': 'mysql' };
   const metadata = { name: 'app', namespace: APP, labels };
-  const code = readFileSync(join(import.meta.dirname, '../../backup/testing/s3.ts'), 'utf8');
+  const code = readFileSync(join(import.meta.dirname, '../../data/backup/testing/s3.ts'), 'utf8');
   const container = {
     name: 'app',
     image: IMAGE,

@@ -1,14 +1,14 @@
 /*
  * The follower process copies an external MySQL server's data and changes during an online
- * migration (migrate/). The maintenance reconciler starts the follower, and passes the parameters
+ * migration (data/migrate/). The maintenance reconciler starts the follower, and passes the parameters
  * on standard input. The follower rereads the cluster's password for each connection.
  */
 import { json } from 'node:stream/consumers';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { library } from '../../common/kubernetes-client/kubeconfig.ts';
-import { serveFollower } from '../../migrate/process/serve.ts';
-import type { Assignment } from '../../migrate/state.ts';
+import { serveFollower } from '../../data/migrate/process/serve.ts';
+import type { Assignment } from '../../data/migrate/state.ts';
 import { inClusterDatabases } from './installation/databases.ts';
 
 const assignment = (await json(process.stdin)) as Assignment;

@@ -1,7 +1,7 @@
 import { NO_TIMEOUT_MS } from '../../common/async/no-timeout.ts';
 import { PASSWORDS_PATH, PORTS, SECRET, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
-import { CLIENT_OPTIONS, type Cluster } from '../../import/cluster.ts';
+import { CLIENT_OPTIONS, type Cluster } from '../../data/import/cluster.ts';
 import { Forwards } from './forwards.ts';
 import { primaryIn } from './in-pods.ts';
 import { memberTls } from './member-tls.ts';

@@ -1,9 +1,9 @@
 import type { V1Deployment } from '@kubernetes/client-node';
 import { SETTINGS_CONFIG_MAP, type RecordedSettings } from '../../charts-ts/recorded-settings.ts';
+import { DEFAULTS, settingsFrom, type Settings } from '../../common/config/settings.ts';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
-import { DEFAULTS, settingsFrom, type Settings } from '../../config/settings.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 
 const imageOf = ({ metadata, spec }: Pick<V1Deployment, 'metadata' | 'spec'>): string | undefined =>

@@ -1,21 +1,21 @@
 /*
  * The main program of the `maintenance` Deployment. It is safe to kill at any time.
  *
- * While it holds the Lease (installation/lease.ts), it runs the reconciler (maintenance/) with the
+ * While it holds the Lease (installation/lease.ts), it runs the reconciler (platform/maintenance/) with the
  * Kubernetes adapter (installation/), reconciles the Secrets of shards and databases
- * (installation/keep.ts), and supervises the follower of a migration (migrate/). At rest, these loops
+ * (installation/keep.ts), and supervises the follower of a migration (data/migrate/). At rest, these loops
  * sleep until an object changes (installation/watches.ts).
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { readConfig, text } from '../../common/config/environment.ts';
 import { DECLARED_PATH, type DeclaredStatus } from '../../common/deployment/custom-resource.ts';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { print } from '../../common/terminal/command.ts';
-import { readConfig, text } from '../../config/environment.ts';
-import { OPERATIONS } from '../../maintenance/operations.ts';
-import { Reconciler } from '../../maintenance/reconciler.ts';
-import { sendMetrics } from '../../migrate/process/metrics.ts';
-import { FollowerSupervisor } from '../../migrate/process/supervisor.ts';
+import { sendMetrics } from '../../data/migrate/process/metrics.ts';
+import { FollowerSupervisor } from '../../data/migrate/process/supervisor.ts';
+import { OPERATIONS } from '../maintenance/operations.ts';
+import { Reconciler } from '../maintenance/reconciler.ts';
 import { startFollower } from './installation/follower.ts';
 import { IMAGE_GUARD, imageGuard } from './installation/image-guard.ts';
 import { kubernetesInstallation } from './installation/index.ts';

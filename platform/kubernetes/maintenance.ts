@@ -1,11 +1,11 @@
+import { DEFAULTS } from '../../common/config/settings.ts';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { SHARD_OF_LABEL } from '../../common/deployment/shards.ts';
 import { NotRunningError, Problem } from '../../common/errors/problem.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { UsageError } from '../../common/terminal/command.ts';
-import { DEFAULTS } from '../../config/settings.ts';
-import type { Release, Upgrade } from '../../maintenance/installation.ts';
-import type { RecordStore } from '../../maintenance/record.ts';
+import type { Release, Upgrade } from '../maintenance/installation.ts';
+import type { RecordStore } from '../maintenance/record.ts';
 import { upgradeIn, whyNotBegin, type Members } from './installation/releases.ts';
 import { recordStore } from './installation/stores.ts';
 import { probeImage } from './mysql-probe.ts';

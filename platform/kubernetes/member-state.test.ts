@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { memberStateIn, oomProblemOf, readMemberState } from './member-state.ts';
 
 test(

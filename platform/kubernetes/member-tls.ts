@@ -5,7 +5,7 @@ import {
 } from '../../common/deployment/kubernetes.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
-import type { TlsPeer } from '../../mysql-client/connections/encryption.ts';
+import type { TlsPeer } from '../../common/mysql-client/connections/encryption.ts';
 import { secretValues } from './objects.ts';
 
 /**

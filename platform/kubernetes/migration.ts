@@ -7,7 +7,7 @@ import {
 } from '../../common/deployment/kubernetes.ts';
 import type { Store } from '../../common/deployment/store.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
-import type { Logins } from '../../migrate/state.ts';
+import type { Logins } from '../../data/migrate/state.ts';
 import { loginStore } from './installation/stores.ts';
 
 /* The part of an online migration that runs in the CLI, with the user's RBAC permissions. */

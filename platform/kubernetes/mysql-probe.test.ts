@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { manifestsOf } from '../../charts-ts/synth.ts';
-import { settingsFrom } from '../../config/settings.ts';
+import { settingsFrom } from '../../common/config/settings.ts';
 import { probePod } from './mysql-probe.ts';
 
 test("the probe pod has the user's labels and annotations, but none that selects a member", () => {

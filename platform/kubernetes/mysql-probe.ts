@@ -3,8 +3,8 @@ import { until } from '../../common/async/wait.ts';
 import { LABELS, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
-import { optionProblems, VALIDATION } from '../../servers/mysql/options.ts';
-import { versionOf } from '../../servers/programs/version.ts';
+import { optionProblems, VALIDATION } from '../../common/servers/mysql/options.ts';
+import { versionOf } from '../../common/servers/programs/version.ts';
 
 const POD = 'mysql-upgrade-check';
 const PROBE_LABEL = `holdfast/${POD}`;

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BackupView } from '../../backup/status.ts';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
 import { fetchJson } from '../../common/system/http.ts';
+import type { BackupView } from '../../data/backup/status.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import type { Forwards } from './forwards.ts';
 import { BACKUP_CONTAINER, leaderIn } from './in-pods.ts';

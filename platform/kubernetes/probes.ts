@@ -1,5 +1,5 @@
-import type { BackupView } from '../../backup/status.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
+import type { BackupView } from '../../data/backup/status.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { BACKUP_CONTAINER, backupArgv, queryOperator } from './in-pods.ts';
 

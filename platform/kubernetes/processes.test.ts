@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { commandLine } from '../../common/system/processes.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import { delayedKillScript, findScript, killScript } from './processes.ts';
 
 const LIMIT = { timeout: 20_000, skip: process.platform !== 'linux' };

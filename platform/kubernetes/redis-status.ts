@@ -1,5 +1,5 @@
 import { PORTS } from '../../common/deployment/kubernetes.ts';
-import { parseInfo, redisProblem, sentinelProblem } from '../../servers/redis/self-test.ts';
+import { parseInfo, redisProblem, sentinelProblem } from '../../common/servers/redis/self-test.ts';
 import type { TableRow } from '../status/process.ts';
 
 const infoScript = (port: number, section: string): string =>

@@ -1,13 +1,13 @@
+import { TIERS, type Counts, type WantedCounts } from '../../common/config/sections/counts.ts';
 import { CONTROLLER } from '../../common/deployment/custom-resource.ts';
 import { needsApi } from '../../common/deployment/database-only.ts';
 import { EDGE_NODE_LABEL, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { NotRunningError, Problem } from '../../common/errors/problem.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
-import { TIERS, type Counts, type WantedCounts } from '../../config/sections/counts.ts';
-import { refusal } from '../../maintenance/request.ts';
-import { whyNotEdges, whyNotSentinels } from '../../maintenance/scale/placement.ts';
-import { requestCounts } from '../../maintenance/scale/request.ts';
 import { replicasOf } from '../../operator/kubernetes/counts.ts';
+import { refusal } from '../maintenance/request.ts';
+import { whyNotEdges, whyNotSentinels } from '../maintenance/scale/placement.ts';
+import { requestCounts } from '../maintenance/scale/request.ts';
 import { ignoreForbidden } from './forbidden.ts';
 import { findResource } from './holdfast-resource.ts';
 import { kubernetesTiers, resourceOf } from './installation/scale.ts';

@@ -5,8 +5,8 @@
  */
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { print } from '../../common/terminal/command.ts';
-import { runInline } from '../../maintenance/inline.ts';
-import { addShards } from '../../maintenance/shards/operation.ts';
+import { runInline } from '../maintenance/inline.ts';
+import { addShards } from '../maintenance/shards/operation.ts';
 import { DECLARED } from './installation/declared.ts';
 import { kubernetesInstallation } from './installation/index.ts';
 import { keepDatabases, keepShards, repeat } from './installation/keep.ts';

@@ -1,5 +1,6 @@
 import { SETTINGS_CONFIG_MAP } from '../../charts-ts/recorded-settings.ts';
 import { priorityOf } from '../../charts-ts/scheduling.ts';
+import { DEFAULTS } from '../../common/config/settings.ts';
 import { CONTROLLER } from '../../common/deployment/custom-resource.ts';
 import { APP, LABELS, LEASE, MAINTENANCE_LEASE } from '../../common/deployment/kubernetes.ts';
 import { SHARD_OF_LABEL, shardNamespace } from '../../common/deployment/shards.ts';
@@ -8,7 +9,6 @@ import { hasStatus } from '../../common/kubernetes-client/api.ts';
 import { ignoreMissing, type Kube } from '../../common/kubernetes-client/client.ts';
 import type { List, Meta } from '../../common/kubernetes-client/resources.ts';
 import { UsageError } from '../../common/terminal/command.ts';
-import { DEFAULTS } from '../../config/settings.ts';
 import { ignoreForbidden } from './forbidden.ts';
 import { pathOf, shardsNamedBy, type Found, type Installed, type Kind } from './uninstall-plan.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { manifestsOf } from '../../charts-ts/synth.ts';
+import { settingsFrom } from '../../common/config/settings.ts';
 import type { Meta } from '../../common/kubernetes-client/resources.ts';
-import { settingsFrom } from '../../config/settings.ts';
 import {
   KINDS,
   planUninstall,

@@ -8,13 +8,13 @@ import {
 } from '../../common/deployment/virtual-ip-pods.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
 import type { List } from '../../common/kubernetes-client/resources.ts';
-import { EDGE_NODES_PATH, membersOf, type EdgeNode } from '../../operator/virtual-ip/members.ts';
 import {
   virtualIpView,
   type AgentStatus,
   type VirtualIpEvent,
   type VirtualIpView,
-} from '../../servers/keepalived/status.ts';
+} from '../../common/servers/keepalived/status.ts';
+import { EDGE_NODES_PATH, membersOf, type EdgeNode } from '../../operator/virtual-ip/members.ts';
 import { isOver, podsOf, type Pod } from './objects.ts';
 
 /** The `virtualIp` field of the status on Kubernetes. */

@@ -12,9 +12,9 @@ import {
 import { join } from 'node:path';
 import { CACHE_DIR } from '../../common/paths.ts';
 import { makeAuthority, makeCertificate } from '../../common/security/certificate.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { connectSql } from '../../harness/sql.ts';
-import { set, TestStack } from '../../harness/testing/stack.ts';
+import { connectSql } from '../../drills/harness/sql.ts';
+import { set, TestStack } from '../../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { pathsIn } from './stack/layout.ts';
 

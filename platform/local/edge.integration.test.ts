@@ -3,9 +3,7 @@ import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Certified } from '../../common/security/certificate.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { set, TestStack } from '../../harness/testing/stack.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import { issue } from '../../service/access/testing/https.ts';
 import {
   FIRST_TOKENS,
@@ -14,6 +12,8 @@ import {
   replaceCertificateUnderLoad,
 } from '../../service/access/testing/scenarios.ts';
 import { ask } from '../../service/testing/http.ts';
+import { set, TestStack } from '../../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { pathsIn } from './stack/layout.ts';
 

@@ -1,16 +1,16 @@
 import { join } from 'node:path';
+import { ConfigError } from '../../common/config/environment.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import { readTextFile } from '../../common/config/text-file.ts';
 import { Problem } from '../../common/errors/problem.ts';
-import { pathFrom } from '../../common/terminal/command.ts';
-import { ConfigError } from '../../config/environment.ts';
-import type { Settings } from '../../config/settings.ts';
-import { readTextFile } from '../../config/text-file.ts';
 import {
   httpsDateWarning,
   type PemFiles,
   readCertificate,
   readCertificateOfAnyDate,
-} from '../../servers/certificate.ts';
-import { CertificateStore, type Following } from '../../servers/nginx/certificate-store.ts';
+} from '../../common/servers/certificate.ts';
+import { CertificateStore, type Following } from '../../common/servers/nginx/certificate-store.ts';
+import { pathFrom } from '../../common/terminal/command.ts';
 import { parseTokenFile } from '../../service/access/token-file.ts';
 import { hold, takenText } from './stack/free-ports.ts';
 

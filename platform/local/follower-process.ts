@@ -1,8 +1,8 @@
 /*
  * The follower process, which copies an external MySQL server's data and changes during a migration
- * (migrate/). It rereads the cluster's password for each connection.
+ * (data/migrate/). It rereads the cluster's password for each connection.
  */
-import { serveFollower } from '../../migrate/process/serve.ts';
+import { serveFollower } from '../../data/migrate/process/serve.ts';
 import { localDatabases } from './databases/home.ts';
 import { loginFile } from './stack/file-store.ts';
 

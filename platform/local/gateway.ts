@@ -1,8 +1,8 @@
+import { gatewayPort } from '../../common/config/sections/gateway.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import type { Endpoint } from '../../common/mysql/members.ts';
 import { LOOPBACK } from '../../common/names.ts';
 import { signalProcess } from '../../common/system/processes.ts';
-import { gatewayPort } from '../../config/sections/gateway.ts';
-import type { Settings } from '../../config/settings.ts';
 import type { GatewayAddress } from '../status/view.ts';
 import { requireFree } from './stack/free-ports.ts';
 import { portsFrom } from './stack/layout.ts';

@@ -1,6 +1,6 @@
 import { CACHE_DIR } from '../../common/paths.ts';
 import { argvOf, run } from '../../common/system/run.ts';
-import { CLIENT_OPTIONS, type Cluster } from '../../import/cluster.ts';
+import { CLIENT_OPTIONS, type Cluster } from '../../data/import/cluster.ts';
 import { requireStatus } from './commands/running.ts';
 import { findMysql } from './programs/programs.ts';
 import { readSecrets } from './stack/data-directory.ts';

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
-import { requestBackup } from '../../backup/commands/now.ts';
 import { until } from '../../common/async/wait.ts';
 import { operatorToken } from '../../common/deployment/operator-api.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import { LOOPBACK } from '../../common/names.ts';
-import type { Installation, Unit } from '../../maintenance/installation.ts';
-import { memberDirectory } from '../../servers/mysql/files.ts';
+import { memberDirectory } from '../../common/servers/mysql/files.ts';
+import { requestBackup } from '../../data/backup/commands/now.ts';
+import type { Installation, Unit } from '../maintenance/installation.ts';
 import { sendToOperator } from './commands/running.ts';
 import { localDatabases } from './databases/home.ts';
 import { askRedis } from './redis/ask.ts';

@@ -4,13 +4,13 @@ import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { DATABASE } from '../../common/names.ts';
-import { startCli, stdoutOf } from '../../harness/cli.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { value } from '../../harness/replication.ts';
-import { connectAsRoot } from '../../harness/stack.ts';
-import { MANY_TAGS } from '../../harness/testing/gtids.ts';
-import { TestStack } from '../../harness/testing/stack.ts';
+import { startCli, stdoutOf } from '../../drills/harness/cli.ts';
+import { connectAsRoot } from '../../drills/harness/stack.ts';
 import { startLoad } from '../../service/testing/load.ts';
+import { MANY_TAGS } from '../../testing/fixtures/gtids.ts';
+import { TestStack } from '../../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { value } from '../../testing/harness/replication.ts';
 import { slowTest } from '../../testing/tiers.ts';
 
 /*

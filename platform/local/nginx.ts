@@ -3,12 +3,12 @@ import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { diskProblem } from '../../common/errors/problem.ts';
+import { nginxConf } from '../../common/servers/nginx/conf.ts';
+import { LEAVING } from '../../common/servers/nginx/health.ts';
+import type { NginxSettings } from '../../common/servers/nginx/settings.ts';
+import { WATCHDOG_SCRIPT } from '../../common/servers/nginx/watchdog.ts';
 import { signalProcess } from '../../common/system/processes.ts';
 import { argvOf, type Program } from '../../common/system/run.ts';
-import { nginxConf } from '../../servers/nginx/conf.ts';
-import { LEAVING } from '../../servers/nginx/health.ts';
-import type { NginxSettings } from '../../servers/nginx/settings.ts';
-import { WATCHDOG_SCRIPT } from '../../servers/nginx/watchdog.ts';
 
 /**
  * Makes the nginx worker run as root if this process does, because another user might be unable to

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { TestStack } from '../../harness/testing/stack.ts';
-import { whyNotHealthy } from '../../maintenance/health.ts';
 import { startLoad } from '../../service/testing/load.ts';
+import { TestStack } from '../../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { whyNotHealthy } from '../maintenance/health.ts';
 import { portsFrom } from './stack/layout.ts';
 
 const directory = temporaryDirectory('holdfast-reload-');

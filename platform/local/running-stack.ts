@@ -1,6 +1,6 @@
 import { needsApi } from '../../common/deployment/database-only.ts';
-import { requestCounts } from '../../maintenance/scale/request.ts';
-import { checkGrowth } from '../../maintenance/shards/next.ts';
+import { requestCounts } from '../maintenance/scale/request.ts';
+import { checkGrowth } from '../maintenance/shards/next.ts';
 import type { RunningStack } from '../running-stack.ts';
 import { logs } from './commands/logs.ts';
 import { requireStatus, sendToOperator } from './commands/running.ts';

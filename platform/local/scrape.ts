@@ -1,8 +1,8 @@
 import { jobHeader } from '../../charts-ts/monitoring/scrape.ts';
 import { jobOf, shardsOf, type Component } from '../../charts-ts/monitoring/targets.ts';
+import { shardBasePort } from '../../common/config/sections/shards.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import { LOOPBACK } from '../../common/names.ts';
-import { shardBasePort } from '../../config/sections/shards.ts';
-import type { Settings } from '../../config/settings.ts';
 import { portsFrom } from './stack/layout.ts';
 
 type Processes = readonly (readonly [name: string, port: number])[];

@@ -4,12 +4,12 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { groupMembers, identify, isAlive } from '../../common/system/processes.ts';
-import { runCli, type RunningCli } from '../../harness/cli.ts';
-import { attackFrom } from '../../harness/testing/attacker.ts';
-import { importDump } from '../../harness/testing/dump.ts';
-import { changeUnderLoad } from '../../harness/testing/passwords.ts';
-import { TestStack } from '../../harness/testing/stack.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { runCli, type RunningCli } from '../../drills/harness/cli.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { attackFrom } from '../../testing/fixtures/attacker.ts';
+import { importDump } from '../../testing/fixtures/dump.ts';
+import { changeUnderLoad } from '../../testing/fixtures/passwords.ts';
+import { TestStack } from '../../testing/fixtures/stack.ts';
 import { portsFrom } from './stack/layout.ts';
 import { type RecordedProcess, readRecord } from './supervisor/record.ts';
 

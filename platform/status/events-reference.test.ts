@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { BACKUP_EVENTS } from '../../backup/events.ts';
 import { API_ERRORS } from '../../common/errors/api-error.ts';
 import { HISTORY_EVENTS } from '../../common/history/codes.ts';
 import { LAYERS } from '../../common/history/entry.ts';
 import { KEPT } from '../../common/history/retention.ts';
+import { VIRTUAL_IP_EVENTS } from '../../common/servers/keepalived/status.ts';
+import { BACKUP_EVENTS } from '../../data/backup/events.ts';
 import { EVENT_CODES } from '../../operator/event-codes.ts';
 import { CODE_LABEL } from '../../operator/kubernetes/events.ts';
-import { VIRTUAL_IP_EVENTS } from '../../servers/keepalived/status.ts';
 import { SUPERVISOR_EVENTS } from '../local/supervisor/events.ts';
 
 const PAGE = join(import.meta.dirname, '../../docs/reference/events.md');

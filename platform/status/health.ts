@@ -1,5 +1,5 @@
-import type { SpaceWarning } from '../../backup/status.ts';
 import { describeProgress } from '../../common/health/member-progress.ts';
+import type { SpaceWarning } from '../../data/backup/status.ts';
 import type { TableRow } from './process.ts';
 import { shortages } from './shortages.ts';
 import type { HealthProblem, StatusView } from './view.ts';

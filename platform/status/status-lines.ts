@@ -1,8 +1,8 @@
 import { styleText } from 'node:util';
 import { printableLines } from '../../common/terminal/printable.ts';
-import { describeOperation } from '../../maintenance/record.ts';
-import { describeMigration } from '../../migrate/describe.ts';
+import { describeMigration } from '../../data/migrate/describe.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
+import { describeOperation } from '../maintenance/record.ts';
 import { headlineOf } from './headline.ts';
 import { BACKUP_CUT_OFF, processProblem, backupWarningsOf, SAME_SITE_NOTE } from './health.ts';
 import { heldEventsWarnings } from './held-events.ts';

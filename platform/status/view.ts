@@ -1,11 +1,11 @@
-import type { BackupView, SpaceWarning } from '../../backup/status.ts';
 import type { ExpiryView } from '../../common/expiry/expiry.ts';
 import type { HistoryEntry } from '../../common/history/entry.ts';
-import type { OperationView } from '../../maintenance/record.ts';
-import type { MigrationStatus } from '../../migrate/state.ts';
+import type { VirtualIpView } from '../../common/servers/keepalived/status.ts';
+import type { BackupView, SpaceWarning } from '../../data/backup/status.ts';
+import type { MigrationStatus } from '../../data/migrate/state.ts';
 import type { KeylessTable } from '../../operator/decide/inspection.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
-import type { VirtualIpView } from '../../servers/keepalived/status.ts';
+import type { OperationView } from '../maintenance/record.ts';
 import type { TableRow, ProcessView } from './process.ts';
 import type { Throttling } from './throttling.ts';
 

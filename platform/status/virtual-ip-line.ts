@@ -1,4 +1,4 @@
-import type { VirtualIpView } from '../../servers/keepalived/status.ts';
+import type { VirtualIpView } from '../../common/servers/keepalived/status.ts';
 import { note, type Note } from './note.ts';
 
 /** The status line with the holder of the virtual IP, and the state and priority of each node. */

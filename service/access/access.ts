@@ -1,8 +1,8 @@
 import type { Middleware } from 'koa';
 import type { Logger } from 'pino';
+import { type Config, oneOf, textSetting } from '../../common/config/environment.ts';
+import { AUTH_MODES, type AuthMode, parseOrigins } from '../../common/config/sections/api.ts';
 import { builtInToken } from '../../common/security/api-token.ts';
-import { type Config, oneOf, textSetting } from '../../config/environment.ts';
-import { AUTH_MODES, type AuthMode, parseOrigins } from '../../config/sections/api.ts';
 import { authenticate } from './authenticate.ts';
 import { refuseRebinding } from './rebinding.ts';
 import { Tokens } from './tokens.ts';

@@ -1,10 +1,10 @@
 import type { Context, Middleware } from 'koa';
-import type { AuthMode } from '../../config/sections/api.ts';
+import type { AuthMode } from '../../common/config/sections/api.ts';
 import { Problem } from '../http/errors.ts';
 import type { Tokens } from './tokens.ts';
 
 /**
- * Matches an Authorization header. Keep it in sync with servers/nginx/access.ts, where the rate
+ * Matches an Authorization header. Keep it in sync with common/servers/nginx/access.ts, where the rate
  * limit parses the same header.
  */
 const BEARER = /^bearer +(\S+)$/i;

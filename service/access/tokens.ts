@@ -1,8 +1,8 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { readTextFile } from '../../common/config/text-file.ts';
 import { BUILT_IN_CLIENT } from '../../common/security/api-token.ts';
-import { readTextFile } from '../../config/text-file.ts';
 import { parseTokenFile } from './token-file.ts';
 
 const POLL_MS = 250;

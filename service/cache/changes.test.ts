@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, beforeEach } from 'node:test';
-import type { Position } from '../../mysql-client/index.ts';
+import type { Position } from '../../common/mysql-client/index.ts';
 import { type Basis, Changes } from './changes.ts';
 
 const at = (n: number, epoch = 1): Position => ({ epoch, serverUuid: `server-${epoch}`, n });

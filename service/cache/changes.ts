@@ -1,4 +1,4 @@
-import { LOWEST, type Position, comparePositions } from '../../mysql-client/index.ts';
+import { LOWEST, type Position, comparePositions } from '../../common/mysql-client/index.ts';
 
 /** A row's position in its table's list, which is sorted by `order` and then by id. */
 export interface Place {

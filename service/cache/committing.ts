@@ -1,4 +1,4 @@
-import { type Position, hasTagged, withTagged } from '../../mysql-client/index.ts';
+import { type Position, hasTagged, withTagged } from '../../common/mysql-client/index.ts';
 
 /** The primary's `gtid_owned` and `gtid_executed`, read in this order. */
 interface GtidState {

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import type { Row } from '../../mysql-client/index.ts';
+import type { Row } from '../../common/mysql-client/index.ts';
 
 /** The names of a table's change feed triggers: `TABLE_insert` and so on. */
 export const triggerNames = (table: string): readonly string[] =>

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { addressOf, followAddresses } from './discovery.ts';
 
 test('picks up a Redis address file that is created after startup, and keeps the last addresses while the file is invalid', async (t) => {

@@ -1,5 +1,3 @@
-import { TABLES } from '../../common/names.ts';
-import { quoted } from '../../common/sql/quote.ts';
 import {
   type Position,
   type Primary,
@@ -8,7 +6,9 @@ import {
   countTaggedIn,
   highestNumber,
   withTagged,
-} from '../../mysql-client/index.ts';
+} from '../../common/mysql-client/index.ts';
+import { TABLES } from '../../common/names.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import type { Change } from './changes.ts';
 import { withCommitting } from './committing.ts';
 import { LIST_TRIGGERS } from './coverage.ts';

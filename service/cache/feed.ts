@@ -6,7 +6,7 @@ import {
   type Primary,
   type Topology,
   comparePositions,
-} from '../../mysql-client/index.ts';
+} from '../../common/mysql-client/index.ts';
 import { type Basis, Changes } from './changes.ts';
 import { Coverage } from './coverage.ts';
 import {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Reader, systemClock } from '../../mysql-client/index.ts';
+import { type Reader, systemClock } from '../../common/mysql-client/index.ts';
 import { fillList } from '../property/sql.ts';
 import { Cursors } from '../resource/parameters.ts';
 import { affects } from './changes.ts';

@@ -9,7 +9,7 @@ import {
   Unavailable,
   comparePositions,
   unlessAborted,
-} from '../../mysql-client/index.ts';
+} from '../../common/mysql-client/index.ts';
 import type { CacheMetrics } from '../metrics.ts';
 import { type Basis, type Extent, extentForQueries } from './changes.ts';
 import type { MustShow, Feed } from './feed.ts';

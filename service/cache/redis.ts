@@ -1,9 +1,9 @@
 import { randomInt } from 'node:crypto';
 import { Redis, type RedisOptions } from 'ioredis';
 import type { Logger } from 'pino';
+import { Deadline, unlessAborted } from '../../common/mysql-client/index.ts';
 import type { Endpoint } from '../../common/mysql/members.ts';
 import { REDIS_KEYS, REDIS_MASTER, USERS } from '../../common/names.ts';
-import { Deadline, unlessAborted } from '../../mysql-client/index.ts';
 import type { ServiceConfig } from '../config.ts';
 import { addressOf, followAddresses } from './discovery.ts';
 import type { PageStore } from './pages.ts';

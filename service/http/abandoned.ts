@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
-import { endOfTurn } from '../../mysql-client/index.ts';
+import { endOfTurn } from '../../common/mysql-client/index.ts';
 import { readNginx } from './headers.ts';
 
 /**

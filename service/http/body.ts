@@ -1,6 +1,6 @@
 import type { Context } from 'koa';
 import bodyParser from 'koa-bodyparser';
-import { LIMITS } from '../../servers/nginx/limits.ts';
+import { LIMITS } from '../../common/servers/nginx/limits.ts';
 import { Problem } from './errors.ts';
 import { decode, parseJson, refuseDuplicateFields } from './json.ts';
 

@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http';
 import type { Context } from 'koa';
-import { Unavailable } from '../../mysql-client/index.ts';
+import { Unavailable } from '../../common/mysql-client/index.ts';
 import { type ProblemCode, defaultCode } from './problem-codes.ts';
 
 /** An invalid body field or query parameter. */

@@ -1,12 +1,12 @@
 import { createHmac, randomUUID, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Context } from 'koa';
+import type { Position } from '../../common/mysql-client/index.ts';
 import { HTTP } from '../../common/names.ts';
-import type { Position } from '../../mysql-client/index.ts';
 import { Problem } from './errors.ts';
 
 /**
- * Headers on every Koa response. Those of nginx's own errors are set in `servers/nginx/conf.ts`.
+ * Headers on every Koa response. Those of nginx's own errors are set in `common/servers/nginx/conf.ts`.
  */
 export const commonHeaders = (requestId: string): Readonly<Record<string, string>> => ({
   [HTTP.requestId]: requestId,

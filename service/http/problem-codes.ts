@@ -1,4 +1,4 @@
-import { HTTP_PROBLEMS } from '../../servers/nginx/problems.ts';
+import { HTTP_PROBLEMS } from '../../common/servers/nginx/problems.ts';
 
 const SERVICE_CODES = {
   INVALID_PARAMETER: [400, 'A query parameter is unknown, repeated or out of range.'],

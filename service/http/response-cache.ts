@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Context, Middleware } from 'koa';
+import { Deadline, Unavailable } from '../../common/mysql-client/index.ts';
 import { HTTP } from '../../common/names.ts';
-import { Deadline, Unavailable } from '../../mysql-client/index.ts';
 import type { MustShow } from '../cache/feed.ts';
 import type { Fill, PageCache, PageRead } from '../cache/pages.ts';
 import { PAGE_HEADERS, type SeenCookie, isKnown, readNginx } from './headers.ts';

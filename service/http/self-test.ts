@@ -1,9 +1,9 @@
 import type { RequestListener } from 'node:http';
 import { SelfTestRoutes } from '../../common/health/self-test-routes.ts';
 import type { SelfReport } from '../../common/health/self-test.ts';
+import type { Client } from '../../common/mysql-client/index.ts';
+import { unreachablePrimary } from '../../common/mysql-client/topology/reachability.ts';
 import { API_PATH } from '../../common/names.ts';
-import type { Client } from '../../mysql-client/index.ts';
-import { unreachablePrimary } from '../../mysql-client/topology/reachability.ts';
 import { readNginx } from './headers.ts';
 
 const READ_MS = 1000;

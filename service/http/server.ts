@@ -7,8 +7,8 @@ import {
 } from 'node:http';
 import { Server as NetServer } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { LIMITS } from '../../servers/nginx/limits.ts';
-import { HTTP_PROBLEMS } from '../../servers/nginx/problems.ts';
+import { LIMITS } from '../../common/servers/nginx/limits.ts';
+import { HTTP_PROBLEMS } from '../../common/servers/nginx/problems.ts';
 import { skipAbandoned } from './abandoned.ts';
 import { canonicalizeUrl } from './canonical-url.ts';
 import { PROBLEM_TYPE, Problem } from './errors.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once, EventEmitter } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import Koa from 'koa';
-import type { Client } from '../../mysql-client/index.ts';
+import type { Client } from '../../common/mysql-client/index.ts';
 import { DEFAULT_TUNING } from '../compat.ts';
 import { type ApiResponse, ask, listen } from '../testing/http.ts';
 import { sendError } from './errors.ts';

@@ -1,5 +1,4 @@
 import type { Context } from 'koa';
-import { HTTP } from '../../common/names.ts';
 import {
   type Client,
   Deadline,
@@ -7,7 +6,8 @@ import {
   Unconfirmed,
   type Written,
   unlessAborted,
-} from '../../mysql-client/index.ts';
+} from '../../common/mysql-client/index.ts';
+import { HTTP } from '../../common/names.ts';
 import type { Tuning } from '../compat.ts';
 import { isAbandoned } from './abandoned.ts';
 import { Problem, notNow } from './errors.ts';

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
+import type { Client, Row, Written } from '../../common/mysql-client/index.ts';
 import { quoted } from '../../common/sql/quote.ts';
-import type { Client, Row, Written } from '../../mysql-client/index.ts';
 import { END, type Extent, type Place, START } from '../cache/changes.ts';
 import type { Fill, Select } from '../cache/pages.ts';
 import { type Preconditions, quoteEtag } from '../http/headers.ts';

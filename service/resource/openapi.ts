@@ -1,4 +1,4 @@
-import type { AuthMode } from '../../config/sections/api.ts';
+import type { AuthMode } from '../../common/config/sections/api.ts';
 import { PROBLEM_TYPE } from '../http/errors.ts';
 import { PROBLEM_KINDS, type ProblemKind } from '../http/problem-codes.ts';
 import { type Resource, titleOf } from './resource.ts';

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
+import type { Migration, Row } from '../../common/mysql-client/index.ts';
 import { quoted } from '../../common/sql/quote.ts';
-import type { Migration, Row } from '../../mysql-client/index.ts';
 import { type FollowedTable, feedTriggers } from '../cache/feed-table.ts';
 import { type FieldError, invalid, pointerTo } from '../http/errors.ts';
 import type { Field, Fields, Values } from './field-types.ts';

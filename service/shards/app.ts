@@ -1,5 +1,5 @@
 import type { RequestListener } from 'node:http';
-import type { Client } from '../../mysql-client/index.ts';
+import type { Client } from '../../common/mysql-client/index.ts';
 import { Pages, type PagesOptions } from '../cache/pages.ts';
 import { type Api, type AppDependencies, type Routes, createApp } from '../http/app.ts';
 import { routes as property } from '../property/routes.ts';

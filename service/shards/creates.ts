@@ -1,4 +1,4 @@
-import { type Client, type Written, systemClock } from '../../mysql-client/index.ts';
+import { type Client, type Written, systemClock } from '../../common/mysql-client/index.ts';
 import type { WriteLimits } from '../http/waiting-writes.ts';
 import type { ShardMap } from './known-map.ts';
 import { KeyLookups } from './lookups.ts';

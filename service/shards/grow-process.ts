@@ -1,11 +1,11 @@
+import { readShards } from '../../common/config/shard-access.ts';
 /*
  * The program for the last step of adding shards. API writes are routed to shards by idempotency
  * key, and this program assigns each new shard a share of the keys (see grow.ts). It prints one
  * line per routing change, and exits.
  */
 import { createLog } from '../../common/log.ts';
-import { readShards } from '../../config/shard-access.ts';
-import { connect } from '../../mysql-client/index.ts';
+import { connect } from '../../common/mysql-client/index.ts';
 import { orExit } from '../config.ts';
 import { grow } from './grow.ts';
 

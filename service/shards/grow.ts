@@ -1,4 +1,4 @@
-import type { Client } from '../../mysql-client/index.ts';
+import type { Client } from '../../common/mysql-client/index.ts';
 import { generationOf, handoversFor } from './map.ts';
 import { advance, type RoutingRow } from './routing-row.ts';
 

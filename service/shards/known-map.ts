@@ -1,4 +1,4 @@
-import { type Client, Unavailable, systemClock } from '../../mysql-client/index.ts';
+import { type Client, Unavailable, systemClock } from '../../common/mysql-client/index.ts';
 import { type Routing, type RoutingRow, advance, readRouting } from './routing-row.ts';
 
 /**

@@ -1,5 +1,5 @@
+import type { Row } from '../../common/mysql-client/index.ts';
 import { quoted } from '../../common/sql/quote.ts';
-import type { Row } from '../../mysql-client/index.ts';
 import { START } from '../cache/changes.ts';
 import type { Fill, Select } from '../cache/pages.ts';
 import { resource } from '../property/fields-and-order.ts';

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { type Client, type Row, endOfTurn } from '../../mysql-client/index.ts';
+import { type Client, type Row, endOfTurn } from '../../common/mysql-client/index.ts';
 
 const QUERY_MS = 500;
 

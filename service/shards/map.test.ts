@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readShards, MAX_ADDRESSABLE_SHARDS } from '../../config/shard-access.ts';
+import { readShards, MAX_ADDRESSABLE_SHARDS } from '../../common/config/shard-access.ts';
 import { hasLostRows } from './grow.ts';
 import { generationOf, handoversFor, idRange, routeOf, shardOfId } from './map.ts';
 

@@ -1,4 +1,4 @@
-import { type Row, comparePositions } from '../../mysql-client/index.ts';
+import { type Row, comparePositions } from '../../common/mysql-client/index.ts';
 import { type Basis, END, START, extentForQueries } from '../cache/changes.ts';
 import type { MustShow } from '../cache/feed.ts';
 import {

@@ -1,7 +1,7 @@
 import type { Middleware } from 'koa';
 import type { Logger } from 'pino';
+import { type Client, type DriverError, systemClock } from '../../common/mysql-client/index.ts';
 import { quoted } from '../../common/sql/quote.ts';
-import { type Client, type DriverError, systemClock } from '../../mysql-client/index.ts';
 import type { AppDependencies } from '../http/app.ts';
 import { notNow } from '../http/errors.ts';
 import type { Resource } from '../resource/resource.ts';

@@ -1,6 +1,11 @@
 import { Router } from '@koa/router';
-import { ConfigError, type Variables, integer, readConfig } from '../../config/environment.ts';
-import { MAX_ADDRESSABLE_SHARDS } from '../../config/shard-access.ts';
+import {
+  ConfigError,
+  type Variables,
+  integer,
+  readConfig,
+} from '../../common/config/environment.ts';
+import { MAX_ADDRESSABLE_SHARDS } from '../../common/config/shard-access.ts';
 import type { Api, Routes } from '../http/app.ts';
 import { resource as property } from '../property/fields-and-order.ts';
 import type { Resource } from '../resource/resource.ts';

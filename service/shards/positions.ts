@@ -1,5 +1,5 @@
+import { LOWEST, type Position } from '../../common/mysql-client/index.ts';
 import { HTTP } from '../../common/names.ts';
-import { LOWEST, type Position } from '../../mysql-client/index.ts';
 import { SeenCookie } from '../http/headers.ts';
 
 /**

@@ -1,5 +1,5 @@
+import { type Client, type Migration, systemClock } from '../../common/mysql-client/index.ts';
 import { TABLES } from '../../common/names.ts';
-import { type Client, type Migration, systemClock } from '../../mysql-client/index.ts';
 import { LIST_TRIGGERS } from '../cache/coverage.ts';
 import { idRange } from './map.ts';
 import { readRouting, routingMigration } from './routing-row.ts';

@@ -3,7 +3,7 @@ import {
   type DriverError,
   type Migration,
   systemClock,
-} from '../../mysql-client/index.ts';
+} from '../../common/mysql-client/index.ts';
 
 /*
  * Each shard has one row in `shard_routing`. The row records the number of shards, and the version

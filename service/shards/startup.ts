@@ -1,4 +1,4 @@
-import type { Client, DriverError, Row } from '../../mysql-client/index.ts';
+import type { Client, DriverError, Row } from '../../common/mysql-client/index.ts';
 import { type Routes, startupQuery } from '../http/app.ts';
 import { notNow } from '../http/errors.ts';
 import type { PlacementGuard } from './placement-guard.ts';

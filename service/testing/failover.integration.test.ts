@@ -4,11 +4,11 @@ import { afterEach, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { API_PATH } from '../../common/names.ts';
-import { follow, value } from '../../harness/replication.ts';
-import type { TestMember } from '../../harness/servers.ts';
-import { promote } from '../../harness/testing/service/promote.ts';
-import { post, stack, webs } from '../../harness/testing/service/shared-stack.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { promote } from '../../testing/fixtures/service/promote.ts';
+import { post, stack, webs } from '../../testing/fixtures/service/shared-stack.ts';
+import { follow, value } from '../../testing/harness/replication.ts';
+import type { TestMember } from '../../testing/harness/servers.ts';
 import { type ApiResponse, almostOver, ask, sameResponse, statusesOf } from './http.ts';
 import { startLoad } from './load.ts';
 

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { Clients } from '../../harness/clients.ts';
+import { Clients } from '../../testing/harness/clients.ts';
 import { ask } from './http.ts';
 
 /** The results of a load run. */

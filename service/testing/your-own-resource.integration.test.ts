@@ -5,11 +5,11 @@ import { join, relative } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../../common/paths.ts';
-import { asEnvironment, freeConfig } from '../../harness/cli.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { killStack } from '../../harness/stack.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { asEnvironment, freeConfig } from '../../drills/harness/cli.ts';
+import { killStack } from '../../drills/harness/stack.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import type { StackStatus } from '../../platform/status/view.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { type ApiResponse, ask } from './http.ts';
 
 // Follows docs/guides/your-own-resource.md in a copy of this checkout: every command and every line of

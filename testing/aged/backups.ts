@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Archive, binlogPath, UPLOADED } from '../../backup/binlogs/archive.ts';
+import { formatGtidSet, parseGtidSet, subtract } from '../../common/gtid/set.ts';
+import { Archive, binlogPath, UPLOADED } from '../../data/backup/binlogs/archive.ts';
 import {
   type BinlogFile,
   type Catalog,
   type Copy,
   copiesToKeep,
   RETENTION,
-} from '../../backup/repository/catalog.ts';
-import { Lineage } from '../../backup/repository/lineage.ts';
-import { formatGtidSet, parseGtidSet, subtract } from '../../common/gtid/set.ts';
+} from '../../data/backup/repository/catalog.ts';
+import { Lineage } from '../../data/backup/repository/lineage.ts';
 import { openRepository } from '../../platform/local/backup/repository.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
 import { uuidsIn } from './members.ts';

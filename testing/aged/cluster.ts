@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { untilPrinted } from '../../harness/cli.ts';
-import type { TestStack } from '../../harness/testing/stack.ts';
+import { untilPrinted } from '../../drills/harness/cli.ts';
+import type { TestStack } from '../fixtures/stack.ts';
 import { ageBackups } from './backups.ts';
 import { ageFiles } from './files.ts';
 import { ageMembers, rotateBinlogs } from './members.ts';

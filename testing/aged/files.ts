@@ -6,11 +6,11 @@ import type { HistoryEntry } from '../../common/history/entry.ts';
 import { historyFile } from '../../common/history/file.ts';
 import { KEPT, withEvents } from '../../common/history/retention.ts';
 import { writeJson } from '../../common/system/write-json.ts';
-import { newRecord, withProgress } from '../../maintenance/record.ts';
 import { gatewayCertificate, prepareGatewayTls } from '../../platform/local/gateway/tls.ts';
 import type { LocalConfig } from '../../platform/local/stack/config.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
 import { LOG_LIMIT_BYTES, olderPart } from '../../platform/local/supervisor/log-file.ts';
+import { newRecord, withProgress } from '../../platform/maintenance/record.ts';
 import { EPOCH } from './members.ts';
 import { DAY_MS, DAYS } from './tags.ts';
 

@@ -1,13 +1,13 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { startPrivateMysqld } from '../../backup/private-mysqld.ts';
 import { DATABASE, EPOCH_TABLE, TABLES } from '../../common/names.ts';
-import { testPrograms } from '../../harness/servers.ts';
-import { connectAsRoot } from '../../harness/stack.ts';
-import type { TestStack } from '../../harness/testing/stack.ts';
+import { type MemberDirectory, memberDirectory } from '../../common/servers/mysql/files.ts';
+import { startPrivateMysqld } from '../../data/backup/private-mysqld.ts';
+import { connectAsRoot } from '../../drills/harness/stack.ts';
 import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { numbered, pathsIn } from '../../platform/local/stack/layout.ts';
-import { type MemberDirectory, memberDirectory } from '../../servers/mysql/files.ts';
+import type { TestStack } from '../fixtures/stack.ts';
+import { testPrograms } from '../harness/servers.ts';
 import { DAYS, executedOnDay, formerUuid, serverUuids } from './tags.ts';
 
 export const EPOCH = 400;

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { queryRestored } from '../../cli/compat/testing/release.ts';
 import { parseGtidSet } from '../../common/gtid/set.ts';
-import { runCli } from '../../harness/cli.ts';
-import type { SqlSession } from '../../harness/sql.ts';
-import type { TestStack } from '../../harness/testing/stack.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { runCli } from '../../drills/harness/cli.ts';
+import type { SqlSession } from '../../drills/harness/sql.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import type { TestStack } from '../fixtures/stack.ts';
 import { READING_COMMANDS } from './commands.ts';
 import { MEMBERS } from './members.ts';
 

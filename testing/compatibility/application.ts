@@ -1,8 +1,8 @@
 import { createInterface } from 'node:readline';
 import { programPath } from '../../common/paths.ts';
 import { run } from '../../common/system/run.ts';
-import { Child, type Launch } from '../../proof/drills/gateway/child.ts';
-import { REQUEST_MS } from '../../proof/drills/gateway/journal.ts';
+import { Child, type Launch } from '../../drills/gateway/child.ts';
+import { REQUEST_MS } from '../../drills/gateway/journal.ts';
 import type { Context } from './row.ts';
 
 /*

@@ -2,12 +2,12 @@ import { cpSync, existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { programPath } from '../../common/paths.ts';
 import { signalGroup } from '../../common/system/processes.ts';
+import { onPrimary, type Account } from '../../drills/gateway/database.ts';
+import { describeRecoveries } from '../../drills/gateway/recoveries.ts';
+import { OwnStack } from '../../drills/stack/own.ts';
+import type { Stack } from '../../drills/stack/stack.ts';
+import { primaryMovedFrom, primaryOf } from '../../drills/stack/table.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
-import { onPrimary, type Account } from '../../proof/drills/gateway/database.ts';
-import { describeRecoveries } from '../../proof/drills/gateway/recoveries.ts';
-import { OwnStack } from '../../proof/drills/stack/own.ts';
-import type { Stack } from '../../proof/drills/stack/stack.ts';
-import { primaryMovedFrom, primaryOf } from '../../proof/drills/stack/table.ts';
 import { outputOf } from './application.ts';
 import type { Context, Database, FaultKind, Holdfast, Row } from './row.ts';
 

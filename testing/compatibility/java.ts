@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import type { Launch } from '../../proof/drills/gateway/child.ts';
-import { installed } from '../../proof/drills/gateway/toolchains.ts';
+import type { Launch } from '../../drills/gateway/child.ts';
+import { installed } from '../../drills/gateway/toolchains.ts';
 import { sourceOf } from './application.ts';
 import type { Context } from './row.ts';
 

@@ -1,7 +1,7 @@
 import type { RowDataPacket } from 'mysql2/promise';
-import type { Account } from '../../proof/drills/gateway/database.ts';
-import type { Toolchain } from '../../proof/drills/gateway/toolchains.ts';
-import type { Stage } from '../../proof/drills/scenario.ts';
+import type { Account } from '../../drills/gateway/database.ts';
+import type { Toolchain } from '../../drills/gateway/toolchains.ts';
+import type { Stage } from '../../drills/scenario.ts';
 
 export const FAULTS = ['kill', 'switchover', 'reload', 'password change'] as const;
 export type FaultKind = (typeof FAULTS)[number];

@@ -1,5 +1,5 @@
 import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise';
-import type { Account } from '../../proof/drills/gateway/database.ts';
+import type { Account } from '../../drills/gateway/database.ts';
 
 export async function connect({
   host,

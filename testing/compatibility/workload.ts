@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../common/terminal/reports.ts';
-import type { Launch } from '../../proof/drills/gateway/child.ts';
-import { Journal } from '../../proof/drills/gateway/journal.ts';
-import type { Shown } from '../../proof/history/entry.ts';
+import type { Shown } from '../../drills/api/history/entry.ts';
+import type { Launch } from '../../drills/gateway/child.ts';
+import { Journal } from '../../drills/gateway/journal.ts';
 import { Application, HOLD_MS } from './application.ts';
 import type { Database, Totals, Workload } from './row.ts';
 

@@ -4,9 +4,9 @@
  */
 import { spawnSync } from 'node:child_process';
 import { programPath } from '../../common/paths.ts';
-import { verdictsOf, type Outcome } from '../../proof/drills/results.ts';
-import { circumstancesNow, readFigures } from '../../proof/figures/record.ts';
-import { writeFigures } from '../../proof/figures/writer.ts';
+import { verdictsOf, type Outcome } from '../../drills/results.ts';
+import { circumstancesNow, readFigures } from './tables/record.ts';
+import { writeFigures } from './tables/writer.ts';
 
 const [target = 'local', ...options] = process.argv.slice(2);
 const { commit, machine } = circumstancesNow();

@@ -8,11 +8,11 @@ import { programPath } from '../../common/paths.ts';
 import { attached } from '../../common/system/run.ts';
 import { EXIT } from '../../common/terminal/command.ts';
 import { reasonOf } from '../../common/terminal/reports.ts';
-import { say, untilInterrupted } from '../../proof/command.ts';
-import { readFigures } from '../../proof/figures/record.ts';
-import { writeFigures } from '../../proof/figures/writer.ts';
+import { say, untilInterrupted } from '../../drills/command.ts';
 import { untilIdle } from './idle.ts';
 import { onlyPlanned, STEPS } from './plan.ts';
+import { readFigures } from './tables/record.ts';
+import { writeFigures } from './tables/writer.ts';
 
 const { args } = new Command('npm run figures --')
   .description(

@@ -1,5 +1,5 @@
-import { PEER_CASES } from '../../proof/bench/cases/peers.ts';
-import type { AllFigures } from '../../proof/figures/record.ts';
+import { PEER_CASES } from '../bench/cases/peers.ts';
+import type { AllFigures } from './tables/record.ts';
 
 /** One run of `holdfast bench --keep`, `holdfast measure` or fleet.ts. */
 export interface Step {

@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ROOT } from '../../common/paths.ts';
-import { readFigures } from '../../proof/figures/record.ts';
-import { DOCUMENTS } from '../../proof/figures/writer.ts';
 import { onlyPlanned } from './plan.ts';
+import { readFigures } from './tables/record.ts';
+import { DOCUMENTS } from './tables/writer.ts';
 
 for (const [name, update] of Object.entries(DOCUMENTS)) {
   test(`the measured numbers quoted in ${name} match measurements.json`, (t) => {

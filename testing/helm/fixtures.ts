@@ -6,9 +6,9 @@ import { kubectl, removeNamespace } from '../../charts-ts/testing/namespace.ts';
 import { CONTROLLER, resourcePath } from '../../common/deployment/custom-resource.ts';
 import { SHARD_OF_LABEL } from '../../common/deployment/shards.ts';
 import { ROOT } from '../../common/paths.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { runProgram } from '../../drills/kubernetes/kubectl.ts';
 import type { Condition, Resource } from '../../platform/kubernetes/controller/resource.ts';
-import { runProgram } from '../../proof/drills/kubernetes/kubectl.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { IMAGE, Installation } from '../kubernetes/fixtures/installation.ts';
 
 export const CHART = join(ROOT, 'packaging/helm');

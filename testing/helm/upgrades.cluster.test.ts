@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { backupSecret, startS3Pod } from '../../backup/testing/s3-pod.ts';
 import { kubectl, removeNamespace } from '../../charts-ts/testing/namespace.ts';
+import { backupSecret, startS3Pod } from '../../data/backup/testing/s3-pod.ts';
 import { Application } from '../kubernetes/fixtures/application.ts';
 import { IMAGE } from '../kubernetes/fixtures/installation.ts';
 import { slowTest } from '../tiers.ts';

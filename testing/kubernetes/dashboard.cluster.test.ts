@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { View } from '../../dashboard/protocol.ts';
 import { Visitor } from '../../dashboard/testing/visitor.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import { slowTest } from '../tiers.ts';
 import { NAMESPACE } from './fixtures/drill.ts';
 import { Installation } from './fixtures/installation.ts';

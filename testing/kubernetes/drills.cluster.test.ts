@@ -6,11 +6,11 @@ import {
   PORTS,
   podNames,
 } from '../../common/deployment/kubernetes.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { problemsOfMembers } from '../../drills/stack/health.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import { Forwards } from '../../platform/kubernetes/forwards.ts';
 import { servedCertificate } from '../../platform/kubernetes/testing.ts';
-import { problemsOfMembers } from '../../proof/drills/stack/health.ts';
 import { startLoad } from '../../service/testing/load.ts';
 import { slowTest } from '../tiers.ts';
 import { Application } from './fixtures/application.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { podNames } from '../../common/deployment/kubernetes.ts';
 import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
 import { EPOCH_TABLE } from '../../common/names.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import { kubernetesStack } from '../../platform/kubernetes/running-stack.ts';
 import { slowTest } from '../tiers.ts';
 import type { Failure } from './fixtures/application-process.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { waitFor } from '../../harness/wait.ts';
+import { CLUSTER_LOAD, slowed } from '../../drills/api/load/load.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { Cluster } from '../../drills/kubernetes/cluster.ts';
+import { underLoad } from '../../drills/testing/under-load.ts';
 import { recordStore } from '../../platform/kubernetes/installation/stores.ts';
 import { currentCounts } from '../../platform/kubernetes/scale.ts';
-import { Cluster } from '../../proof/drills/kubernetes/cluster.ts';
-import { underLoad } from '../../proof/drills/testing/under-load.ts';
-import { CLUSTER_LOAD, slowed } from '../../proof/load/load.ts';
 import { slowTest } from '../tiers.ts';
 import { Installation, URLS } from './fixtures/installation.ts';
 import {

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { waitFor } from '../../harness/wait.ts';
-import { runProgram } from '../../proof/drills/kubernetes/kubectl.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { runProgram } from '../../drills/kubernetes/kubectl.ts';
 import { startLoad } from '../../service/testing/load.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { slowTest } from '../tiers.ts';
 import { Installation, URLS } from './fixtures/installation.ts';
 import { asRoot, assertOnlyTls, inPlaintext } from './fixtures/tls.ts';

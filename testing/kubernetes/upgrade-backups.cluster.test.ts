@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { backupSecret, startS3Pod } from '../../backup/testing/s3-pod.ts';
 import { removeNamespace } from '../../charts-ts/testing/namespace.ts';
+import { backupSecret, startS3Pod } from '../../data/backup/testing/s3-pod.ts';
 import { NEEDS_HELM, Release } from '../helm/fixtures.ts';
 import { slowTest } from '../tiers.ts';
 import { checkDroppedTable, untilFirstBackup } from './fixtures/backups.ts';

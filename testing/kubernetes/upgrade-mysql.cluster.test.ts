@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { backupSecret, startS3Pod } from '../../backup/testing/s3-pod.ts';
 import { removeNamespace } from '../../charts-ts/testing/namespace.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { backupSecret, startS3Pod } from '../../data/backup/testing/s3-pod.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { Cluster } from '../../drills/kubernetes/cluster.ts';
+import { valueOn } from '../../drills/stack/table.ts';
 import { signalServer, SERVERS } from '../../platform/kubernetes/processes.ts';
-import { Cluster } from '../../proof/drills/kubernetes/cluster.ts';
-import { valueOn } from '../../proof/drills/stack/table.ts';
 import { slowTest } from '../tiers.ts';
 import { CHILDREN, UpgradeTest } from '../upgrade/fixtures.ts';
 import { IMAGE, Installation, URLS } from './fixtures/installation.ts';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { Kubectl } from '../../proof/drills/kubernetes/kubectl.ts';
+import { Kubectl } from '../../drills/kubernetes/kubectl.ts';
 import { slowTest } from '../tiers.ts';
 import { drill, NAMESPACE, VIRTUAL_IP } from './fixtures/drill.ts';
 import { Installation } from './fixtures/installation.ts';

@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
 import { USERS } from '../../common/names.ts';
-import { GatewayBed } from '../../harness/gateway.ts';
-import { TEST_PASSWORDS } from '../../harness/servers.ts';
-import { skipWithout, startPlainServer } from '../../harness/stock-server.ts';
-import { createDatabase } from '../../maintenance/databases/create.ts';
-import type { Databases, Wanted } from '../../maintenance/databases/home.ts';
-import { applierOn } from '../../migrate/access/applier.ts';
-import { testRoundTrip } from '../../migrate/access/testing/round-trip.ts';
-import { clusterServer } from '../../migrate/server.ts';
-import { MigrationSession } from '../../migrate/session.ts';
+import { applierOn } from '../../data/migrate/access/applier.ts';
+import { testRoundTrip } from '../../data/migrate/access/testing/round-trip.ts';
+import { clusterServer } from '../../data/migrate/server.ts';
+import { MigrationSession } from '../../data/migrate/session.ts';
+import { createDatabase } from '../../platform/maintenance/databases/create.ts';
+import type { Databases, Wanted } from '../../platform/maintenance/databases/home.ts';
+import { GatewayBed } from '../harness/gateway.ts';
+import { TEST_PASSWORDS } from '../harness/servers.ts';
+import { skipWithout, startPlainServer } from '../harness/stock-server.ts';
 
 let bed: GatewayBed;
 before(async () => {

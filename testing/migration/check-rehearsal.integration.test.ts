@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { parse } from 'yaml';
+import { whyRefused } from '../../common/config/mysql-options.ts';
 import { BEHAVIOR, LIMITS, MINOR } from '../../common/mysql/known-variables.ts';
-import { whyRefused } from '../../config/mysql-options.ts';
-import { testPrograms } from '../../harness/servers.ts';
-import { type PlainServer, skipWithout, startPlainServer } from '../../harness/stock-server.ts';
-import { waitFor } from '../../harness/wait.ts';
-import { check } from '../../migrate/check/check.ts';
-import { linesOf } from '../../migrate/check/finding.ts';
-import { validateOptions } from '../../servers/mysql/options.ts';
+import { validateOptions } from '../../common/servers/mysql/options.ts';
+import { check } from '../../data/migrate/check/check.ts';
+import { linesOf } from '../../data/migrate/check/finding.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { testPrograms } from '../harness/servers.ts';
+import { type PlainServer, skipWithout, startPlainServer } from '../harness/stock-server.ts';
 import { sqlIn, yamlIn } from './fixtures/remedies.ts';
 
 const cluster = await startPlainServer({ options: ['--partial-revokes'] });
@@ -128,7 +128,7 @@ for (const series of ['8.0', '8.4', '9.7'] as const)
     async () => {
       await using source = await startPlainServer({ series });
       const sql = readFileSync(
-        new URL('../../migrate/copy/testing/everything.sql', import.meta.url),
+        new URL('../../data/migrate/copy/testing/everything.sql', import.meta.url),
         'utf8',
       );
       await source.sql(`CREATE DATABASE shop; USE shop; ${sql}`);

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { connectSql } from '../../harness/sql.ts';
-import { skipWithout, startPlainServer } from '../../harness/stock-server.ts';
-import { TestStack } from '../../harness/testing/stack.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { connectSql } from '../../drills/harness/sql.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { TestStack } from '../fixtures/stack.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
+import { skipWithout, startPlainServer } from '../harness/stock-server.ts';
 import { sqlIn, yamlIn } from './fixtures/remedies.ts';
 import { STACK_OPTIONS, TestBed } from './fixtures/test-bed.ts';
 

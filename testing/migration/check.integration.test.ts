@@ -6,12 +6,12 @@ import { machine, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { makeAuthority, makeCertificate } from '../../common/security/certificate.ts';
-import { freePorts } from '../../harness/ports.ts';
-import { ServerProcess, startGuardian } from '../../harness/process.ts';
-import { skipWithout, startPlainServer, type PlainServer } from '../../harness/stock-server.ts';
-import { waitFor } from '../../harness/wait.ts';
-import { check } from '../../migrate/check/check.ts';
-import { sourceServer, type SourceLogin } from '../../migrate/server.ts';
+import { check } from '../../data/migrate/check/check.ts';
+import { sourceServer, type SourceLogin } from '../../data/migrate/server.ts';
+import { freePorts } from '../../drills/harness/ports.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { ServerProcess, startGuardian } from '../harness/process.ts';
+import { skipWithout, startPlainServer, type PlainServer } from '../harness/stock-server.ts';
 import { sqlIn } from './fixtures/remedies.ts';
 
 let cluster: PlainServer;

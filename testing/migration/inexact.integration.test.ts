@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
-import { type PlainServer, skipWithout, startPlainServer } from '../../harness/stock-server.ts';
-import { applierOn } from '../../migrate/access/applier.ts';
-import { ACCESS } from '../../migrate/access/ledger.ts';
-import { link } from '../../migrate/apply/testing/link.ts';
-import { check } from '../../migrate/check/check.ts';
-import { migration } from '../../migrate/copy/testing/pair.ts';
-import { contentOf } from '../../migrate/ddl/testing/content.ts';
-import { catchUp, followFromNow } from '../../migrate/ddl/testing/following.ts';
+import { applierOn } from '../../data/migrate/access/applier.ts';
+import { ACCESS } from '../../data/migrate/access/ledger.ts';
+import { link } from '../../data/migrate/apply/testing/link.ts';
+import { check } from '../../data/migrate/check/check.ts';
+import { migration } from '../../data/migrate/copy/testing/pair.ts';
+import { contentOf } from '../../data/migrate/ddl/testing/content.ts';
+import { catchUp, followFromNow } from '../../data/migrate/ddl/testing/following.ts';
+import { type PlainServer, skipWithout, startPlainServer } from '../harness/stock-server.ts';
 
 /* Cases in which the source and its copy would compare as equal, but behave differently. */
 

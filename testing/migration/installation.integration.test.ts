@@ -8,10 +8,10 @@ import {
   openBrowser,
   openPage,
 } from '../../dashboard/testing/browser.ts';
-import { startPlainServer } from '../../harness/stock-server.ts';
-import { applierOn } from '../../migrate/access/applier.ts';
-import { clusterServer } from '../../migrate/server.ts';
+import { applierOn } from '../../data/migrate/access/applier.ts';
+import { clusterServer } from '../../data/migrate/server.ts';
 import { localDatabases } from '../../platform/local/databases/home.ts';
+import { startPlainServer } from '../harness/stock-server.ts';
 import { STACK_OPTIONS, startStack, TestBed } from './fixtures/test-bed.ts';
 
 /*

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { connectSql } from '../../harness/sql.ts';
-import { startPlainServer } from '../../harness/stock-server.ts';
-import { NO_TLS, Rig, startServers } from '../../harness/testing/cutover-rig.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { connectSql } from '../../drills/harness/sql.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { NO_TLS, Rig, startServers } from '../fixtures/cutover-rig.ts';
+import { startPlainServer } from '../harness/stock-server.ts';
 
 /* Tests writes that could bypass the source's read-only fence or the locking of accounts. */
 

@@ -1,10 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startPlainServer } from '../../harness/stock-server.ts';
-import { Rig, NO_TLS, startServers } from '../../harness/testing/cutover-rig.ts';
-import { waitFor } from '../../harness/wait.ts';
-import { applierOn } from '../../migrate/access/applier.ts';
-import { follow } from '../../migrate/apply/follow.ts';
+import { applierOn } from '../../data/migrate/access/applier.ts';
+import { follow } from '../../data/migrate/apply/follow.ts';
 import {
   ABORTED,
   APPLY,
@@ -13,8 +10,11 @@ import {
   LAST_FENCE,
   PROMOTED,
   UNLOCK,
-} from '../../migrate/cutover/testing/patterns.ts';
-import { sourceServer } from '../../migrate/server.ts';
+} from '../../data/migrate/cutover/testing/patterns.ts';
+import { sourceServer } from '../../data/migrate/server.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { Rig, NO_TLS, startServers } from '../fixtures/cutover-rig.ts';
+import { startPlainServer } from '../harness/stock-server.ts';
 
 const servers = await startServers();
 const { source, cluster } = servers;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { type RunningCli, stdoutOf } from '../../harness/cli.ts';
-import { startPlainServer } from '../../harness/stock-server.ts';
+import { type RunningCli, stdoutOf } from '../../drills/harness/cli.ts';
+import { startPlainServer } from '../harness/stock-server.ts';
 import {
   copying,
   decided,

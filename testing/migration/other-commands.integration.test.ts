@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startCli, stdoutOf } from '../../harness/cli.ts';
-import { connectSql } from '../../harness/sql.ts';
-import { startPlainServer } from '../../harness/stock-server.ts';
+import { startCli, stdoutOf } from '../../drills/harness/cli.ts';
+import { connectSql } from '../../drills/harness/sql.ts';
+import { startPlainServer } from '../harness/stock-server.ts';
 import { startStack, TestBed } from './fixtures/test-bed.ts';
 
 const stack = await startStack();

@@ -5,11 +5,11 @@ import { join, relative } from 'node:path';
 import { after, test } from 'node:test';
 import { programPath } from '../../common/paths.ts';
 import { makeAuthority } from '../../common/security/certificate.ts';
-import { renew, tls } from '../../harness/certificate.ts';
-import { freePorts } from '../../harness/ports.ts';
-import { startPlainServer } from '../../harness/stock-server.ts';
-import { waitFor } from '../../harness/wait.ts';
-import { Child } from '../../proof/drills/gateway/child.ts';
+import { Child } from '../../drills/gateway/child.ts';
+import { freePorts } from '../../drills/harness/ports.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { renew, tls } from '../harness/certificate.ts';
+import { startPlainServer } from '../harness/stock-server.ts';
 import { startStack, TestBed } from './fixtures/test-bed.ts';
 
 renew('localhost');

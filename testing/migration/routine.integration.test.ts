@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
-import { skipWithout, startPlainServer } from '../../harness/stock-server.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { skipWithout, startPlainServer } from '../harness/stock-server.ts';
 import { grantsIn, startStack, TestBed } from './fixtures/test-bed.ts';
 import type { Side } from './fixtures/writers.ts';
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { connectSql } from '../../harness/sql.ts';
-import { skipWithout, startPlainServer } from '../../harness/stock-server.ts';
+import { connectSql } from '../../drills/harness/sql.ts';
+import { skipWithout, startPlainServer } from '../harness/stock-server.ts';
 import { startStack, TestBed } from './fixtures/test-bed.ts';
 
 const stack = await startStack();

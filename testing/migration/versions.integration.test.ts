@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CACHE_DIR } from '../../common/paths.ts';
 import { argvOf, run } from '../../common/system/run.ts';
-import { connectSql } from '../../harness/sql.ts';
-import { skipWithout, startPlainServer } from '../../harness/stock-server.ts';
+import { Child } from '../../drills/gateway/child.ts';
+import { connectSql } from '../../drills/harness/sql.ts';
 import { findSysbench } from '../../platform/local/programs/programs.ts';
-import { Child } from '../../proof/drills/gateway/child.ts';
+import { skipWithout, startPlainServer } from '../harness/stock-server.ts';
 import { startStack, TestBed } from './fixtures/test-bed.ts';
 
 const DDL = [

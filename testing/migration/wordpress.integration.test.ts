@@ -1,12 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { skipWithout, startPlainServer } from '../../harness/stock-server.ts';
-import { waitFor } from '../../harness/wait.ts';
-import {
-  findWordpress,
-  serveWordpress,
-} from '../../proof/drills/gateway/applications/wordpress.ts';
+import { findWordpress, serveWordpress } from '../../drills/gateway/applications/wordpress.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { skipWithout, startPlainServer } from '../harness/stock-server.ts';
 import { startStack, TestBed } from './fixtures/test-bed.ts';
 import type { Side } from './fixtures/writers.ts';
 

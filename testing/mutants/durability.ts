@@ -1,4 +1,4 @@
-import type { Edit } from '../../proof/simulation/mutate.ts';
+import type { Edit } from '../simulation/mutate.ts';
 
 /*
  * Code edits for mutation testing. Each removes one safety rule of docs/internals/durability.md.

@@ -1,4 +1,4 @@
-const LEASE = 'mysql-client/topology/epoch-lease.ts';
+const LEASE = 'common/mysql-client/topology/epoch-lease.ts';
 
 export const GATEWAY_MUTANTS = [
   {

@@ -1,4 +1,4 @@
-import type { Edit } from '../../proof/simulation/mutate.ts';
+import type { Edit } from '../simulation/mutate.ts';
 
 /*
  * Each mutant removes a rule of docs/internals/group-sync.md. The rules of the sync proxy are
@@ -8,7 +8,7 @@ import type { Edit } from '../../proof/simulation/mutate.ts';
 const editOf =
   (file: string) =>
   (find: string, replace: string): Edit => ({ file: `${file}.ts`, find, replace });
-const proxy = editOf('proof/simulation/mysql/sync-proxy');
+const proxy = editOf('testing/simulation/mysql/sync-proxy');
 const source = editOf('operator/mysql/source');
 
 /** @param condition an expression in which PROXY is the state of the replica's proxy */

@@ -1,4 +1,4 @@
-import type { Edit } from '../../proof/simulation/mutate.ts';
+import type { Edit } from '../simulation/mutate.ts';
 
 const pendingFor = (replace: string): readonly Edit[] => [
   { file: 'operator/observe/disk-probe.ts', find: 'waits.fileWaitMs, stepMs, pagesMs', replace },

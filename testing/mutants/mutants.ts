@@ -1,4 +1,4 @@
-import type { Edit } from '../../proof/simulation/mutate.ts';
+import type { Edit } from '../simulation/mutate.ts';
 import { DURABILITY_MUTANTS } from './durability.ts';
 import { GATEWAY_MUTANTS } from './gateways.ts';
 import { GROUP_SYNC_MUTANTS } from './group-sync.ts';

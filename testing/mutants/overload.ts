@@ -1,4 +1,4 @@
-import type { Edit } from '../../proof/simulation/mutate.ts';
+import type { Edit } from '../simulation/mutate.ts';
 
 const without = (find: string, replace: string): readonly Edit[] => [
   { file: 'operator/decide/overload.ts', find, replace },

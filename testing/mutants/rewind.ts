@@ -1,4 +1,4 @@
-import type { Edit } from '../../proof/simulation/mutate.ts';
+import type { Edit } from '../simulation/mutate.ts';
 
 /*
  * Mutants (deliberate bugs) that each remove one safety rule of docs/internals/rewind.md. If
@@ -9,7 +9,7 @@ const editOf =
   (file: string) =>
   (find: string, replace: string): Edit => ({ file, find, replace });
 const decision = editOf('operator/decide/rewind.ts');
-const script = editOf('proof/simulation/mysql/rewind.ts');
+const script = editOf('testing/simulation/mysql/rewind.ts');
 
 export const REWIND_MUTANTS = [
   {

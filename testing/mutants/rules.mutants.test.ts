@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runAll } from '../../proof/simulation/pool.ts';
-import { SCENARIOS } from '../../proof/simulation/scenarios/scenarios.ts';
-import { seededSchedules } from '../../proof/simulation/seeds.ts';
+import { runAll } from '../simulation/pool.ts';
+import { SCENARIOS } from '../simulation/scenarios/scenarios.ts';
+import { seededSchedules } from '../simulation/seeds.ts';
 import { MUTANTS } from './mutants.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, ResultSetHeader } from 'mysql2/promise';
-import type { GatewayBed } from '../../harness/gateway.ts';
+import type { GatewayBed } from '../harness/gateway.ts';
 import type { Finding } from './judge/verdict.ts';
 import { select } from './servers/databases.ts';
 

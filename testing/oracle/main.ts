@@ -3,14 +3,14 @@
  * (standalone, default) MySQL server and through the gateway across a fault, and compares them.
  *
  * - `generate/` creates random schemas and scripts, and `plan.ts` chooses their fault points.
- * - `servers/` starts the servers and injects faults. `client/` is an independent MySQL client.
+ * - `common/servers/` starts the servers and injects faults. `client/` is an independent MySQL client.
  * - `oracle.ts` runs a round, `judge/` compares its results, and `shrink.ts` minimizes failures.
  */
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, join, resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
-import { testPrograms } from '../../harness/servers.ts';
+import { testPrograms } from '../harness/servers.ts';
 import type { Verdict } from './judge/verdict.ts';
 import { Oracle, type Round } from './oracle.ts';
 import { planRound } from './plan.ts';

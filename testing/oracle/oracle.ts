@@ -1,4 +1,4 @@
-import type { GatewayBed } from '../../harness/gateway.ts';
+import type { GatewayBed } from '../harness/gateway.ts';
 import { Client } from './client/client.ts';
 import { Contention, CONTENTION_SCHEMA } from './contention.ts';
 import { judge, type Finding, type Verdict } from './judge/verdict.ts';

@@ -1,4 +1,4 @@
-import { Random } from '../../proof/random.ts';
+import { Random } from '../../drills/random.ts';
 import { generateSchema } from './generate/schema.ts';
 import { generateScript } from './generate/scripts.ts';
 import { hasFault, IDS, TIMINGS, type Mode, type Script, type ScriptedSession } from './script.ts';

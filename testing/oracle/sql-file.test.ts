@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Random } from '../../proof/random.ts';
+import { Random } from '../../drills/random.ts';
 import { generateSchema } from './generate/schema.ts';
 import { generateScript } from './generate/scripts.ts';
 import { formatSession, parseSession } from './sql-file.ts';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { V1EndpointSlice } from '@kubernetes/client-node';
-import { backupSecret, startS3Pod } from '../../backup/testing/s3-pod.ts';
 import { removeNamespace } from '../../charts-ts/testing/namespace.ts';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
 import type { List } from '../../common/kubernetes-client/resources.ts';
 import { API_PATH } from '../../common/names.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { backupSecret, startS3Pod } from '../../data/backup/testing/s3-pod.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import { kubernetesHistory } from '../../platform/kubernetes/history.ts';
 import { kubernetesStack } from '../../platform/kubernetes/running-stack.ts';
 import type { TableRow } from '../../platform/status/process.ts';

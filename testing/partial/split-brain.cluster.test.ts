@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
+import { connectSql } from '../../drills/harness/sql.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { COMMANDS, runCommand } from '../../drills/kubernetes/commands.ts';
 import { outcomeOf, rows, run, value } from '../../gateway/testing/queries.ts';
-import { connectSql } from '../../harness/sql.ts';
-import { waitFor } from '../../harness/wait.ts';
 import { podsOf, type Pod } from '../../platform/kubernetes/objects.ts';
-import { COMMANDS, runCommand } from '../../proof/drills/kubernetes/commands.ts';
 import { missingCommands } from '../kubernetes/fixtures/drill.ts';
 import { Installation } from '../kubernetes/fixtures/installation.ts';
 import { slowTest } from '../tiers.ts';

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { readResults, record, resultOf, type Result } from './results.ts';
 
 const ROW = 'local/frameworks';

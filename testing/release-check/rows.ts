@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ROOT } from '../../common/paths.ts';
-import { stackKeyOf } from '../../proof/drills/stages.ts';
+import { stackKeyOf } from '../../drills/stages.ts';
 import { suiteOf, testFiles } from '../tiers.ts';
 import { DRILLS, localScenarioOf } from './drills/selection.ts';
 import { levelOfFile, type Level } from './levels.ts';

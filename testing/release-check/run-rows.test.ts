@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { ESSENTIAL_FILES, suiteOf, testFiles } from '../tiers.ts';
 import { ROWS } from './rows.ts';
 import { runRows } from './run-rows.ts';

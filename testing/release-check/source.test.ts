@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { readSource } from './source.ts';
 
 for (const [change, expected] of [

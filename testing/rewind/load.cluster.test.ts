@@ -1,11 +1,11 @@
 import { test } from 'node:test';
-import { backupSecret, startS3Pod } from '../../backup/testing/s3-pod.ts';
 import { removeNamespace } from '../../charts-ts/testing/namespace.ts';
 import { PORTS } from '../../common/deployment/kubernetes.ts';
 import { makeAuthority } from '../../common/security/certificate.ts';
+import { backupSecret, startS3Pod } from '../../data/backup/testing/s3-pod.ts';
+import { COMMANDS, runCommand } from '../../drills/kubernetes/commands.ts';
 import { findStack, InstalledStack } from '../../platform/kubernetes/installed-stack.ts';
 import { SERVERS, signalServer } from '../../platform/kubernetes/processes.ts';
-import { COMMANDS, runCommand } from '../../proof/drills/kubernetes/commands.ts';
 import { IMAGE, Installation, MYSQL_ONLY } from '../kubernetes/fixtures/installation.ts';
 import { asRoot } from '../kubernetes/fixtures/tls.ts';
 import { faultsUnderLoad, type Target } from './fixtures/faults-under-load.ts';

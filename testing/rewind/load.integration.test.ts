@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { delimiter, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { startCli, stdoutOf } from '../../harness/cli.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { reservePorts } from '../../harness/ports.ts';
-import { TestStack } from '../../harness/testing/stack.ts';
+import { startCli, stdoutOf } from '../../drills/harness/cli.ts';
+import { reservePorts } from '../../drills/harness/ports.ts';
 import { Links } from '../../platform/local/links/links.ts';
 import { LINK_SETTING } from '../../platform/local/stack/config.ts';
+import { TestStack } from '../fixtures/stack.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { faultsUnderLoad, type Target } from './fixtures/faults-under-load.ts';
 
 const LIMIT = { timeout: 1_800_000 };

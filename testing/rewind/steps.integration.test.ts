@@ -3,15 +3,14 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, beforeEach, test } from 'node:test';
 import { isSameLineage } from '../../common/mysql/lineage.ts';
-import {
-  anotherPrimary,
-  primaryOf,
-  switchTo,
-  takeDown,
-  waitUntilHealthy,
-} from '../../harness/cluster.ts';
-import { Disks } from '../../harness/disks.ts';
-import { moveToOwnDisks, powerCycle } from '../../harness/testing/operator/own-disks.ts';
+import { runOnFiles } from '../../common/servers/mysql/files.ts';
+import { rewindDefinitions } from '../../common/servers/mysql/rewind.ts';
+import { Disks } from '../../drills/harness/disks.ts';
+import { hangCommits } from '../../operator/testing/hung-commits.ts';
+import { readKeptBinlogs } from '../../operator/testing/kept-binlogs.ts';
+import { rowsOn, sameEverywhere } from '../../operator/testing/load.ts';
+import { valueOnEach } from '../../operator/testing/root.ts';
+import { moveToOwnDisks, powerCycle } from '../fixtures/operator/own-disks.ts';
 import {
   cluster,
   insertOn,
@@ -19,15 +18,16 @@ import {
   replaceOperator,
   replicas,
   within,
-} from '../../harness/testing/operator/shared-cluster.ts';
-import { hangCommits } from '../../operator/testing/hung-commits.ts';
-import { readKeptBinlogs } from '../../operator/testing/kept-binlogs.ts';
-import { rowsOn, sameEverywhere } from '../../operator/testing/load.ts';
-import { valueOnEach } from '../../operator/testing/root.ts';
-import { outside, run as simulate } from '../../proof/simulation/run.ts';
-import { REWINDS } from '../../proof/simulation/scenarios/rewind.ts';
-import { runOnFiles } from '../../servers/mysql/files.ts';
-import { rewindDefinitions } from '../../servers/mysql/rewind.ts';
+} from '../fixtures/operator/shared-cluster.ts';
+import {
+  anotherPrimary,
+  primaryOf,
+  switchTo,
+  takeDown,
+  waitUntilHealthy,
+} from '../harness/cluster.ts';
+import { outside, run as simulate } from '../simulation/run.ts';
+import { REWINDS } from '../simulation/scenarios/rewind.ts';
 import { slowTest } from '../tiers.ts';
 
 /*

@@ -22,7 +22,7 @@ const isTest = (file: string): boolean => file.endsWith('.test.ts');
 
 /** A top-level directory, or a part of one that has several subjects. */
 const subjectOf = (file: string): string =>
-  /^(?:(?:common|platform|proof|servers|testing)\/)?[^/]+\//.exec(file)?.[0] ?? file;
+  /^(?:(?:common\/servers|common|data|drills|platform|testing)\/)?[^/]+\//.exec(file)?.[0] ?? file;
 
 /** Maps each path to the source files that name it. */
 function usersIn(sources: Sources): (file: string) => readonly string[] {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { execute, type Options } from './execute.ts';
 import type { Job } from './jobs.ts';
 

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ROOT } from '../../common/paths.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { testFiles } from '../tiers.ts';
 import { batchedJobsOf, byRank, jobOf } from './jobs.ts';
 
@@ -31,8 +31,8 @@ for (const [what, source, status] of [
 
 test('a file that keeps several CPUs busy runs alone, whether or not it starts servers', () => {
   const files = [
-    'backup/restore/restore.integration.test.ts',
-    'proof/simulation/simulation.property.test.ts',
+    'data/backup/restore/restore.integration.test.ts',
+    'testing/simulation/simulation.property.test.ts',
     'common/gtid/set.property.test.ts',
   ];
   assert.deepEqual(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { LABELS } from '../../common/deployment/kubernetes.ts';
-import { untilPrinted } from '../../harness/cli.ts';
+import { untilPrinted } from '../../drills/harness/cli.ts';
 import { killReconcilerAtEachStep } from '../kubernetes/fixtures/maintenance.ts';
 import { slowTest } from '../tiers.ts';
 import { ShardedInstallation } from './fixtures/on-kubernetes.ts';

@@ -3,14 +3,14 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '../../common/async/wait.ts';
 import { signalProcess } from '../../common/system/processes.ts';
-import { untilPrinted } from '../../harness/cli.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { TestStack } from '../../harness/testing/stack.ts';
-import { SLOW } from '../../harness/wait.ts';
+import { untilPrinted } from '../../drills/harness/cli.ts';
+import { SLOW } from '../../drills/harness/wait.ts';
 import { leftoversOn, requireStatus } from '../../platform/local/commands/running.ts';
 import { shardDirectory } from '../../platform/local/shards/paths.ts';
 import { storedSecrets } from '../../platform/local/stack/data-directory.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
+import { TestStack } from '../fixtures/stack.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { slowTest } from '../tiers.ts';
 import { RepeatingClients } from './clients.ts';
 

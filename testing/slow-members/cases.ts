@@ -3,7 +3,7 @@ import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { until } from '../../common/async/wait.ts';
-import type { DiskRule } from '../../harness/disk-faults.ts';
+import type { DiskRule } from '../../drills/harness/disk-faults.ts';
 import { statusLines } from '../../platform/status/status-lines.ts';
 import type { StatusView } from '../../platform/status/view.ts';
 

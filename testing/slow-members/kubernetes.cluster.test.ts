@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { LABELS, podNames, WORKLOADS } from '../../common/deployment/kubernetes.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { DiskFaults } from '../../harness/disk-faults.ts';
+import { DiskFaults } from '../../drills/harness/disk-faults.ts';
 import { findScript, SERVERS, signalServer } from '../../platform/kubernetes/processes.ts';
 import { kubernetesStack } from '../../platform/kubernetes/running-stack.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { Installation, MYSQL_ONLY } from '../kubernetes/fixtures/installation.ts';
 import { slowTest } from '../tiers.ts';
 import { CASES, fill, type TestBed } from './cases.ts';

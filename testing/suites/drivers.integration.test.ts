@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
-import { SHOP } from '../../harness/gateway.ts';
 import {
   GO,
   installed,
@@ -9,7 +8,8 @@ import {
   MAVEN,
   missingToolchains,
   type Toolchain,
-} from '../../proof/drills/gateway/toolchains.ts';
+} from '../../drills/gateway/toolchains.ts';
+import { SHOP } from '../harness/gateway.ts';
 import { outcomeOf, Servers } from './servers.ts';
 
 const GO_DRIVER = 'github.com/go-sql-driver/mysql';

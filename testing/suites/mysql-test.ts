@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { SHOP } from '../../harness/gateway.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
+import { SHOP } from '../harness/gateway.ts';
 import { testProgram, TESTS_DIR } from './package.ts';
 import { loginOptions, outcomeOf, type Outcome } from './servers.ts';
 

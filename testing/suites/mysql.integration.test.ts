@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { temporaryDirectory } from '../../harness/directory.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { runFile } from './mysql-test.ts';
 import { testProgram } from './package.ts';
 import { loginOptions, outcomeOf, Servers } from './servers.ts';

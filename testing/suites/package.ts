@@ -9,6 +9,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { CACHE_DIR } from '../../common/paths.ts';
+import { unpackedProgram } from '../../common/servers/programs/fetched.ts';
 import { run } from '../../common/system/run.ts';
 import {
   Apt,
@@ -17,7 +18,6 @@ import {
   parseOneLine,
   parseRelease,
 } from '../../platform/local/programs/apt.ts';
-import { unpackedProgram } from '../../servers/programs/fetched.ts';
 
 const PACKAGE = 'mysql-testsuite';
 const ROOT = join(CACHE_DIR, 'programs', PACKAGE);

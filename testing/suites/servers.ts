@@ -1,7 +1,7 @@
 import { run, RunError, type RunOptions } from '../../common/system/run.ts';
-import { renew, tls } from '../../harness/certificate.ts';
-import { GatewayBed, SHOP } from '../../harness/gateway.ts';
-import { connectSql } from '../../harness/sql.ts';
+import { connectSql } from '../../drills/harness/sql.ts';
+import { renew, tls } from '../harness/certificate.ts';
+import { GatewayBed, SHOP } from '../harness/gateway.ts';
 import { Stock } from '../oracle/servers/stock.ts';
 
 /**

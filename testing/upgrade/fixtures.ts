@@ -5,14 +5,14 @@ import { platformAt } from '../../cli/operations/running-stack.ts';
 import { until } from '../../common/async/wait.ts';
 import { seriesOf } from '../../common/mysql/series.ts';
 import { signalGroup } from '../../common/system/processes.ts';
-import { runCli, startCli, type Ended } from '../../harness/cli.ts';
-import { waitFor } from '../../harness/wait.ts';
+import { CLUSTER_LOAD, slowed } from '../../drills/api/load/load.ts';
+import { runCli, startCli, type Ended } from '../../drills/harness/cli.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import type { AllowedFailures } from '../../drills/scenario.ts';
+import { primaryOf, valueOn } from '../../drills/stack/table.ts';
+import { untilHealthy, type StackUnderTest } from '../../drills/stack/under-test.ts';
+import { underLoad } from '../../drills/testing/under-load.ts';
 import type { MemberView } from '../../operator/view.ts';
-import type { AllowedFailures } from '../../proof/drills/scenario.ts';
-import { primaryOf, valueOn } from '../../proof/drills/stack/table.ts';
-import { untilHealthy, type StackUnderTest } from '../../proof/drills/stack/under-test.ts';
-import { underLoad } from '../../proof/drills/testing/under-load.ts';
-import { CLUSTER_LOAD, slowed } from '../../proof/load/load.ts';
 
 /* Helpers shared by the local and Kubernetes tests of `holdfast upgrade-mysql`. */
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incompatibleObjects } from '../../common/sql/incompatible.ts';
-import { skipWithout, startPlainServer } from '../../harness/stock-server.ts';
+import { skipWithout, startPlainServer } from '../harness/stock-server.ts';
 
 const SCHEMA = `DROP DATABASE IF EXISTS shop; CREATE DATABASE shop; USE shop;
   CREATE TABLE other (name INT);

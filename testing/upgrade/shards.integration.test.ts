@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { delimiter, join } from 'node:path';
 import { until } from '../../common/async/wait.ts';
-import { untilPrinted } from '../../harness/cli.ts';
-import { skipWithout } from '../../harness/stock-server.ts';
-import { TestStack } from '../../harness/testing/stack.ts';
-import { SLOW } from '../../harness/wait.ts';
+import { untilPrinted } from '../../drills/harness/cli.ts';
+import { SLOW } from '../../drills/harness/wait.ts';
 import { shardOfId } from '../../service/shards/map.ts';
+import { TestStack } from '../fixtures/stack.ts';
+import { skipWithout } from '../harness/stock-server.ts';
 import { RepeatingClients } from '../shards/clients.ts';
 import { slowTest } from '../tiers.ts';
 

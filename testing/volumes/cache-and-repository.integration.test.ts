@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { runCli } from '../../harness/cli.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import { ask } from '../../harness/testing/nginx.ts';
-import { NEEDS_MOUNT, SmallVolume } from '../../harness/testing/small-volume.ts';
-import { TestStack } from '../../harness/testing/stack.ts';
-import { SLOW, waitFor } from '../../harness/wait.ts';
+import { runCli } from '../../drills/harness/cli.ts';
+import { SLOW, waitFor } from '../../drills/harness/wait.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
+import { ask } from '../fixtures/nginx.ts';
+import { NEEDS_MOUNT, SmallVolume } from '../fixtures/small-volume.ts';
+import { TestStack } from '../fixtures/stack.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 import { slowTest } from '../tiers.ts';
 
 const MB = 1e6;

@@ -6,9 +6,9 @@ import { startDump } from '../../common/binlog/dump-packets.ts';
 import { dumpRequest } from '../../common/binlog/dump-request.ts';
 import { EMPTY_GTID_SET } from '../../common/gtid/set.ts';
 import { USERS } from '../../common/names.ts';
-import { SLOW, waitFor } from '../../harness/wait.ts';
+import { reserveFiles } from '../../common/servers/mysql/reserve.ts';
+import { SLOW, waitFor } from '../../drills/harness/wait.ts';
 import { portsFrom } from '../../platform/local/stack/layout.ts';
-import { reserveFiles } from '../../servers/mysql/reserve.ts';
 import { slowTest } from '../tiers.ts';
 import { MEMBERS, OPTIONS, SmallVolumes } from './fixtures/small-volumes.ts';
 

@@ -4,10 +4,12 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { stateOf, waitUntilHealthy, writeInto } from '../../harness/cluster.ts';
-import { Disks } from '../../harness/disks.ts';
-import { value } from '../../harness/replication.ts';
-import type { TestMember } from '../../harness/servers.ts';
+import { Disks } from '../../drills/harness/disks.ts';
+import { controlOf } from '../../operator/act/context.ts';
+import { closeClients } from '../../operator/act/demote.ts';
+import { sameEverywhere } from '../../operator/testing/load.ts';
+import { valueOnEach } from '../../operator/testing/root.ts';
+import { clientOf } from '../../operator/testing/status.ts';
 import {
   cluster,
   insertOn,
@@ -18,12 +20,10 @@ import {
   runningLoad,
   watchEvents,
   within,
-} from '../../harness/testing/operator/shared-cluster.ts';
-import { controlOf } from '../../operator/act/context.ts';
-import { closeClients } from '../../operator/act/demote.ts';
-import { sameEverywhere } from '../../operator/testing/load.ts';
-import { valueOnEach } from '../../operator/testing/root.ts';
-import { clientOf } from '../../operator/testing/status.ts';
+} from '../fixtures/operator/shared-cluster.ts';
+import { stateOf, waitUntilHealthy, writeInto } from '../harness/cluster.ts';
+import { value } from '../harness/replication.ts';
+import type { TestMember } from '../harness/servers.ts';
 
 const SLEEPING = `SELECT COUNT(*) FROM performance_schema.processlist
   WHERE INFO LIKE 'SELECT SLEEP(60)%'`;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { writeInto } from '../../harness/cluster.ts';
+import { writeInto } from '../harness/cluster.ts';
 import { sharedCluster } from './fixtures/test-bed.ts';
 
 const test = sharedCluster();

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { runCli } from '../../harness/cli.ts';
-import { temporaryDirectory } from '../../harness/directory.ts';
-import type { SqlSession } from '../../harness/sql.ts';
-import { set, TestStack } from '../../harness/testing/stack.ts';
+import { runCli } from '../../drills/harness/cli.ts';
+import type { SqlSession } from '../../drills/harness/sql.ts';
+import { set, TestStack } from '../fixtures/stack.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
 
 /* A stack with the settings, functions and schemas that a migrated application brings along. */
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { USERS } from '../../common/names.ts';
-import { anotherPrimary, takeDown } from '../../harness/cluster.ts';
-import { startMembers } from '../../harness/servers.ts';
-import { STRICT, waitFor } from '../../harness/wait.ts';
+import { STRICT, waitFor } from '../../drills/harness/wait.ts';
+import { anotherPrimary, takeDown } from '../harness/cluster.ts';
+import { startMembers } from '../harness/servers.ts';
 import { sharedCluster, type TestBed } from './fixtures/test-bed.ts';
 
 const test = sharedCluster();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { purgeBinlogs, takeDown, textsOf } from '../../harness/cluster.ts';
-import { STRICT, waitFor } from '../../harness/wait.ts';
+import { STRICT, waitFor } from '../../drills/harness/wait.ts';
+import { purgeBinlogs, takeDown, textsOf } from '../harness/cluster.ts';
 import { sharedCluster } from './fixtures/test-bed.ts';
 
 const test = sharedCluster();

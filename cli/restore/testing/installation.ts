@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { credentials, startObjectStore } from '../../../backup/testing/object-store.ts';
-import { TestStack } from '../../../harness/testing/stack.ts';
+import { credentials, startObjectStore } from '../../../data/backup/testing/object-store.ts';
+import { TestStack } from '../../../testing/fixtures/stack.ts';
 
 /** Starts a database-only stack that backs up to an object store, with the database `shop`. */
 export async function startInstallation(...options: readonly string[]) {

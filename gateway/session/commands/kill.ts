@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Member, MemberPool } from '../../../mysql-client/connections/connections.ts';
+import type { Member, MemberPool } from '../../../common/mysql-client/connections/connections.ts';
 import type { Kill, Statement } from '../../decide/statement.ts';
 import { ServerError } from '../../errors.ts';
 import { HEARTBEAT_MS } from '../../lease.ts';

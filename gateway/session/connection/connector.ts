@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { between, Deadline, unlessAborted } from '../../../mysql-client/async.ts';
-import type { Member } from '../../../mysql-client/connections/connections.ts';
-import type { Primary } from '../../../mysql-client/topology/topology.ts';
+import { between, Deadline, unlessAborted } from '../../../common/mysql-client/async.ts';
+import type { Member } from '../../../common/mysql-client/connections/connections.ts';
+import type { Primary } from '../../../common/mysql-client/topology/topology.ts';
 import { Backend, type BackendLogin } from '../../backend.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../../errors.ts';
 import type { Credential } from '../../login/credentials.ts';

@@ -1,4 +1,4 @@
-import type { Primary } from '../../../mysql-client/topology/topology.ts';
+import type { Primary } from '../../../common/mysql-client/topology/topology.ts';
 import type { Backend } from '../../backend.ts';
 import { ConnectionLost, SessionEnded } from '../../errors.ts';
 import { COM, ERRNO } from '../../protocol/constants.ts';

@@ -1,6 +1,6 @@
 import { ProtocolError } from '../../../common/errors/protocol-error.ts';
+import type { Primary } from '../../../common/mysql-client/topology/topology.ts';
 import { PROCESS_MARK, USERS } from '../../../common/names.ts';
-import type { Primary } from '../../../mysql-client/topology/topology.ts';
 import type { Account, Backend } from '../../backend.ts';
 import type { Source } from '../../decide/commits.ts';
 import { OF_SQL_MODE, UNLOGGED_VARIABLES } from '../../decide/unlogged-variables.ts';

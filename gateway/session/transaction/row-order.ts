@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Member } from '../../../mysql-client/connections/connections.ts';
+import type { Member } from '../../../common/mysql-client/connections/connections.ts';
 import type { Backend } from '../../backend.ts';
 import type { Numbering } from '../../decide/numbering.ts';
 import { plainStatement } from '../../decide/statement.ts';

@@ -4,13 +4,13 @@
  * At rest, watches replace the reading (rest.ts). No failover depends on it. docs/internals/controller.md explains its guards.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { liveVariables } from '../../../common/config/sections/gateway.ts';
+import { MAX_SHARDS } from '../../../common/config/sections/shards.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 import { resourcePath } from '../../../common/deployment/custom-resource.ts';
 import { hasApplied } from '../../../common/deployment/gateway-settings.ts';
 import { hasStatus } from '../../../common/kubernetes-client/api.ts';
 import { ignoreMissing, type Kube } from '../../../common/kubernetes-client/client.ts';
-import { liveVariables } from '../../../config/sections/gateway.ts';
-import { MAX_SHARDS } from '../../../config/sections/shards.ts';
-import type { Settings } from '../../../config/settings.ts';
 import { gatewaysWithout } from '../installation/clients.ts';
 import { DryRun } from './dry-run.ts';
 import { pollHealth, type Health } from './health.ts';

@@ -1,8 +1,8 @@
 import { isIPv6 } from 'node:net';
-import type { BackupView } from '../../../backup/status.ts';
 import { DECLARED_PATH, type DeclaredStatus } from '../../../common/deployment/custom-resource.ts';
 import { PORTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import type { Pod } from '../../../common/kubernetes-client/resources.ts';
+import type { BackupView } from '../../../data/backup/status.ts';
 import type { OperatorView } from '../../../operator/view.ts';
 import { operatorAmong } from '../installation/observe.ts';
 import { podsOf } from '../objects.ts';

@@ -8,7 +8,7 @@ import {
 } from '../../../common/deployment/kubernetes.ts';
 import { shardNamespace, shardsKnownTo } from '../../../common/deployment/shards.ts';
 import type { Claim, Pod } from '../../../common/kubernetes-client/resources.ts';
-import type { OperationRecord } from '../../../maintenance/record.ts';
+import type { OperationRecord } from '../../maintenance/record.ts';
 import type { Members } from '../installation/releases.ts';
 import { has, podsOf } from '../objects.ts';
 import { keyFor, type LiveObjects } from './objects.ts';

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { forbiddenChanges } from '../../../charts-ts/changes.ts';
 import { recordedSettings, SETTINGS_CONFIG_MAP } from '../../../charts-ts/recorded-settings.ts';
+import { DEFAULTS, type Settings } from '../../../common/config/settings.ts';
 import { ANNOTATIONS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
-import { DEFAULTS, type Settings } from '../../../config/settings.ts';
-import { isStalled, type OperationRecord } from '../../../maintenance/record.ts';
+import { isStalled, type OperationRecord } from '../../maintenance/record.ts';
 import {
   configMapIn,
   installedShards,

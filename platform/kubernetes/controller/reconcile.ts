@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { SETTINGS_CONFIG_MAP } from '../../../charts-ts/recorded-settings.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
-import type { Settings } from '../../../config/settings.ts';
-import { describeOperation } from '../../../maintenance/record.ts';
+import { describeOperation } from '../../maintenance/record.ts';
 import { deleteObject, replaceFields, writeInventory } from './apply.ts';
 import type { Change, DryRun } from './dry-run.ts';
 import { inventoryIn, type Live } from './live.ts';

@@ -1,6 +1,6 @@
 import { manifestsOf } from '../../../charts-ts/synth.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 import { WORKLOADS } from '../../../common/deployment/kubernetes.ts';
-import type { Settings } from '../../../config/settings.ts';
 import { upgradeIn, type Members } from '../installation/releases.ts';
 import { namespacesOf, statefulSetIn, type Live } from './live.ts';
 import type { Rendered } from './objects.ts';

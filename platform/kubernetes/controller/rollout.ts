@@ -1,12 +1,12 @@
 import { STATE_CONFIG_MAP, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import type { Pod } from '../../../common/kubernetes-client/resources.ts';
-import { describeOperation } from '../../../maintenance/record.ts';
 import {
   changedSetting,
   planCount,
   replicasOf,
   type Scalable,
 } from '../../../operator/kubernetes/counts.ts';
+import { describeOperation } from '../../maintenance/record.ts';
 import { upgradeIn } from '../installation/releases.ts';
 import { componentOf, isEnding } from '../objects.ts';
 import type { Health } from './health.ts';

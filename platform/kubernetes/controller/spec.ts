@@ -1,6 +1,6 @@
+import { ConfigError } from '../../../common/config/environment.ts';
+import { resolveSettings, type Settings } from '../../../common/config/settings.ts';
 import { SUSPEND_ANNOTATION } from '../../../common/deployment/custom-resource.ts';
-import { ConfigError } from '../../../config/environment.ts';
-import { resolveSettings, type Settings } from '../../../config/settings.ts';
 import { refused, waiting, type Obstacle, type Resource } from './resource.ts';
 
 /** The release and the image of the running controller. */

@@ -1,4 +1,4 @@
-import { settingsFrom, type Settings } from '../../../config/settings.ts';
+import { settingsFrom, type Settings } from '../../../common/config/settings.ts';
 import type { Pod } from '../objects.ts';
 import type { Live } from './live.ts';
 import { keyOf, type LiveObject } from './objects.ts';

@@ -1,7 +1,7 @@
+import { mebibytes } from '../../../common/config/quantity.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 import { EXPANDABLE_CLAIMS, GROW_TO_ANNOTATION } from '../../../common/deployment/volumes.ts';
 import type { Claim } from '../../../common/kubernetes-client/resources.ts';
-import { mebibytes } from '../../../config/quantity.ts';
-import type { Settings } from '../../../config/settings.ts';
 import { podsIn, statefulSetIn, type Live } from './live.ts';
 
 /* A claim template is immutable, so the controller treats a larger `storage.size` as `growTo`. */

@@ -1,6 +1,6 @@
 import type { V1Node } from '@kubernetes/client-node';
+import { amountOf } from '../../../common/config/quantity.ts';
 import { WORKLOADS } from '../../../common/deployment/kubernetes.ts';
-import { amountOf } from '../../../config/quantity.ts';
 import { error, orOk, warning, type Finding } from '../../doctor/finding.ts';
 import { nodesFor } from './check-nodes.ts';
 import { nameOf, replicasOf, type Tenant, type Workload } from './objects.ts';

@@ -1,7 +1,7 @@
 import type { CoreV1Event, V1PersistentVolumeClaim, V1StorageClass } from '@kubernetes/client-node';
+import { mebibytes } from '../../../common/config/quantity.ts';
 import { LABELS } from '../../../common/deployment/kubernetes.ts';
 import { EXPANDABLE_CLAIMS, GROW_TO_ANNOTATION } from '../../../common/deployment/volumes.ts';
-import { mebibytes } from '../../../config/quantity.ts';
 import { error, ok, orOk, sentence, warning, type Finding } from '../../doctor/finding.ts';
 import { lastEvent, listed, nameOf, type Workload } from './objects.ts';
 

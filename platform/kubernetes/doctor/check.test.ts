@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { V1Node, V1Pod } from '@kubernetes/client-node';
 import { manifestsOf } from '../../../charts-ts/synth.ts';
-import { settingsFrom } from '../../../config/settings.ts';
+import { settingsFrom } from '../../../common/config/settings.ts';
 import { checkPods } from './check-pods.ts';
 import { checkClaims } from './check-storage.ts';
 import { checkCluster } from './check.ts';

@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { after, test } from 'node:test';
 import { manifestsOf } from '../../../charts-ts/synth.ts';
 import { removeNamespace, until, viewerIn, kubectl } from '../../../charts-ts/testing/namespace.ts';
-import { settingsFrom } from '../../../config/settings.ts';
-import { runCli } from '../../../harness/cli.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import { settingsFrom } from '../../../common/config/settings.ts';
+import { runCli } from '../../../drills/harness/cli.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import type { Finding } from '../../doctor/finding.ts';
 
 /*

@@ -1,8 +1,8 @@
 import type { V1Deployment } from '@kubernetes/client-node';
 import { manifestsOf } from '../../../charts-ts/synth.ts';
+import { settingsFrom } from '../../../common/config/settings.ts';
 import { CONTROLLER } from '../../../common/deployment/custom-resource.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
-import { settingsFrom } from '../../../config/settings.ts';
 import { observe, valueOr, type Observed } from '../../doctor/finding.ts';
 import type { Resource } from '../controller/resource.ts';
 import { findResource } from '../holdfast-resource.ts';

@@ -8,10 +8,10 @@ import type {
   V1StorageClass,
 } from '@kubernetes/client-node';
 import { manifestsOf } from '../../../charts-ts/synth.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 import { APP, LABELS } from '../../../common/deployment/kubernetes.ts';
 import { ignoreMissing, Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Resource } from '../../../common/kubernetes-client/resources.ts';
-import type { Settings } from '../../../config/settings.ts';
 import { observe, valueOr, type Observed } from '../../doctor/finding.ts';
 import { observeKindHost, type KindHost } from '../../doctor/kind-host.ts';
 import type { TestRead } from '../../doctor/test-reads.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { manifestsOf } from '../../../charts-ts/synth.ts';
-import { settingsFrom } from '../../../config/settings.ts';
+import { settingsFrom } from '../../../common/config/settings.ts';
 import { prerequisitesOf } from './prerequisites.ts';
 
 const needed = (settings: object) =>

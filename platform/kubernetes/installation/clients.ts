@@ -8,7 +8,7 @@ import { PASSWORDS_PATH, PORTS, SECRET } from '../../../common/deployment/kubern
 import { shardNamespace, shardSecret } from '../../../common/deployment/shards.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { LOOPBACK, USERS } from '../../../common/names.ts';
-import type { Installation, Unit } from '../../../maintenance/installation.ts';
+import type { Installation, Unit } from '../../maintenance/installation.ts';
 import { refreshPods, retryLater, rollOut } from './rollout.ts';
 import { secretStore } from './stores.ts';
 

@@ -7,10 +7,13 @@ import {
 } from '../../../common/deployment/kubernetes.ts';
 import { shardNamespace } from '../../../common/deployment/shards.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
+import {
+  driverOptions,
+  encryptionBy,
+} from '../../../common/mysql-client/connections/encryption.ts';
 import { USERS } from '../../../common/names.ts';
-import type { Databases } from '../../../maintenance/databases/home.ts';
-import { serviceAddress } from '../../../maintenance/databases/secret.ts';
-import { driverOptions, encryptionBy } from '../../../mysql-client/connections/encryption.ts';
+import type { Databases } from '../../maintenance/databases/home.ts';
+import { serviceAddress } from '../../maintenance/databases/secret.ts';
 import { secretStore } from '../database-secrets.ts';
 import { DECLARED } from './declared.ts';
 import { readCredentials } from './shard-secrets.ts';

@@ -1,6 +1,6 @@
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
-import { keyOf, subjectOf } from '../../../maintenance/databases/home.ts';
-import type { Placed, Results } from '../../../maintenance/databases/next.ts';
+import { keyOf, subjectOf } from '../../maintenance/databases/home.ts';
+import type { Placed, Results } from '../../maintenance/databases/next.ts';
 import { keepCopy, storedLogin, suppliedPassword } from '../database-secrets.ts';
 
 /** The `pending` reason until a login has been checked in MySQL. */

@@ -1,6 +1,6 @@
 import { CERTIFICATE_SECRET } from '../../../common/deployment/kubernetes.ts';
 import { SHARDS_VARIABLE } from '../../../common/deployment/shards.ts';
-import type { Declared } from '../../../maintenance/databases/declared.ts';
+import type { Declared } from '../../maintenance/databases/declared.ts';
 
 const { env } = process;
 

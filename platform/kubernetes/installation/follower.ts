@@ -6,7 +6,7 @@ import { PORTS } from '../../../common/deployment/kubernetes.ts';
 import { programPath } from '../../../common/paths.ts';
 import { fetchJson } from '../../../common/system/http.ts';
 import { print } from '../../../common/terminal/command.ts';
-import type { Assignment } from '../../../migrate/state.ts';
+import type { Assignment } from '../../../data/migrate/state.ts';
 import { DECLARED } from './declared.ts';
 
 const WATCH_MS = 250;

@@ -1,7 +1,7 @@
 import { COUNTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { shardNamespace } from '../../../common/deployment/shards.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
-import type { Operation } from '../../../maintenance/operation.ts';
+import type { Operation } from '../../maintenance/operation.ts';
 import { has } from '../objects.ts';
 import { listPods } from './observe.ts';
 import {

@@ -10,7 +10,7 @@ import {
 import { shardNamespace, shardsKnownTo } from '../../../common/deployment/shards.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
-import type { Installation } from '../../../maintenance/installation.ts';
+import type { Installation } from '../../maintenance/installation.ts';
 import { BACKUP_CONTAINER, backupArgv, sendToOperator } from '../in-pods.ts';
 import { passwordClients } from './clients.ts';
 import { inClusterDatabases } from './databases.ts';

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { print } from '../../../common/terminal/command.ts';
-import { requestFor } from '../../../maintenance/databases/declared.ts';
-import { keyOf } from '../../../maintenance/databases/home.ts';
-import type { Placed, Results } from '../../../maintenance/databases/next.ts';
-import { databases } from '../../../maintenance/databases/operation.ts';
-import { runInline } from '../../../maintenance/inline.ts';
-import type { Installation } from '../../../maintenance/installation.ts';
+import { requestFor } from '../../maintenance/databases/declared.ts';
+import { keyOf } from '../../maintenance/databases/home.ts';
+import type { Placed, Results } from '../../maintenance/databases/next.ts';
+import { databases } from '../../maintenance/databases/operation.ts';
+import { runInline } from '../../maintenance/inline.ts';
+import type { Installation } from '../../maintenance/installation.ts';
 import { DeclaredLogins } from './declared-logins.ts';
 import { DECLARED } from './declared.ts';
 import type { KubernetesShards } from './shards.ts';

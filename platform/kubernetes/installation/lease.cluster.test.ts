@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MAINTENANCE_LEASE } from '../../../common/deployment/kubernetes.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import { makeNamespace } from '../../../operator/kubernetes/testing/cluster.ts';
 import { Leadership } from './lease.ts';
 

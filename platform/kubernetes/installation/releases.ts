@@ -11,7 +11,7 @@ import {
   type Release,
   type Releases,
   type Upgrade,
-} from '../../../maintenance/installation.ts';
+} from '../../maintenance/installation.ts';
 import { listPods } from './observe.ts';
 import { rollOut } from './rollout.ts';
 

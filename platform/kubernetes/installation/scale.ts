@@ -1,3 +1,4 @@
+import { TIERS, type Counts, type Tier } from '../../../common/config/sections/counts.ts';
 import { needsApi } from '../../../common/deployment/database-only.ts';
 import {
   ANNOTATIONS,
@@ -9,9 +10,8 @@ import {
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Pod } from '../../../common/kubernetes-client/resources.ts';
-import { TIERS, type Counts, type Tier } from '../../../config/sections/counts.ts';
-import type { ObservedTier, Replica, Tiers } from '../../../maintenance/scale/tiers.ts';
 import { changedSetting, replicasOf, settingKey } from '../../../operator/kubernetes/counts.ts';
+import type { ObservedTier, Replica, Tiers } from '../../maintenance/scale/tiers.ts';
 import { has, isEnding } from '../objects.ts';
 import { listPods } from './observe.ts';
 

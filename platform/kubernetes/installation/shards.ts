@@ -13,10 +13,10 @@ import {
   shardNamespace,
 } from '../../../common/deployment/shards.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
-import { next } from '../../../maintenance/shards/next.ts';
-import type { ObservedShard, ObservedShards, Shards } from '../../../maintenance/shards/shards.ts';
 import { grow } from '../../../service/shards/grow.ts';
 import { generationOf } from '../../../service/shards/map.ts';
+import { next } from '../../maintenance/shards/next.ts';
+import type { ObservedShard, ObservedShards, Shards } from '../../maintenance/shards/shards.ts';
 import { gatewaysWithout } from './clients.ts';
 import { DECLARED } from './declared.ts';
 import { ShardLinks } from './shard-links.ts';

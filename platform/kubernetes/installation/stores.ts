@@ -8,10 +8,10 @@ import {
 import type { Store } from '../../../common/deployment/store.ts';
 import { hasStatus } from '../../../common/kubernetes-client/api.ts';
 import { ignoreMissing, type Kube } from '../../../common/kubernetes-client/client.ts';
-import type { Secrets } from '../../../maintenance/installation.ts';
-import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
-import { parseLogins } from '../../../migrate/process/parse-logins.ts';
-import type { Logins } from '../../../migrate/state.ts';
+import { parseLogins } from '../../../data/migrate/process/parse-logins.ts';
+import type { Logins } from '../../../data/migrate/state.ts';
+import type { Secrets } from '../../maintenance/installation.ts';
+import type { OperationRecord, RecordStore } from '../../maintenance/record.ts';
 import { secretValues } from '../objects.ts';
 
 /* Compare-and-swap: the API server refuses a write whose resourceVersion is stale. */

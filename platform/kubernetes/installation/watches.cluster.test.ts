@@ -3,10 +3,10 @@ import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { V1PolicyRule } from '@kubernetes/client-node';
 import { maintenanceRules } from '../../../charts-ts/components/maintenance.ts';
+import { DEFAULTS } from '../../../common/config/settings.ts';
 import { MAINTENANCE_CONFIG_MAP } from '../../../common/deployment/kubernetes.ts';
 import { Kube } from '../../../common/kubernetes-client/client.ts';
-import { DEFAULTS } from '../../../config/settings.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import { accountApi, makeNamespace } from '../../../operator/kubernetes/testing/cluster.ts';
 import { Watches } from './watches.ts';
 

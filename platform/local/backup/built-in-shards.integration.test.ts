@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { builtInPaths } from '../../../backup/built-in.ts';
 import { queryRestored, succeed } from '../../../cli/compat/testing/release.ts';
 import { ARCHIVED_VARIABLE } from '../../../common/names.ts';
-import { DEFAULT_BACKUPS, startCli } from '../../../harness/cli.ts';
-import { temporaryDirectory } from '../../../harness/directory.ts';
-import { set, TestStack } from '../../../harness/testing/stack.ts';
-import { SLOW, waitFor } from '../../../harness/wait.ts';
+import { builtInPaths } from '../../../data/backup/built-in.ts';
+import { DEFAULT_BACKUPS, startCli } from '../../../drills/harness/cli.ts';
+import { SLOW, waitFor } from '../../../drills/harness/wait.ts';
+import { set, TestStack } from '../../../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { shardDirectory } from '../shards/paths.ts';
 import { storedSecrets } from '../stack/data-directory.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { Archive } from '../../../backup/binlogs/archive.ts';
-import { runCli, startCli, stdoutOf } from '../../../harness/cli.ts';
-import { temporaryDirectory } from '../../../harness/directory.ts';
-import { TestStack } from '../../../harness/testing/stack.ts';
+import { Archive } from '../../../data/backup/binlogs/archive.ts';
+import { runCli, startCli, stdoutOf } from '../../../drills/harness/cli.ts';
+import { TestStack } from '../../../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { storedSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../../harness/directory.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { destinationAt } from './destination.ts';
 
 function restoreInto(data: string) {

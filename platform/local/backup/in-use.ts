@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { builtInPaths } from '../../../backup/built-in.ts';
-import { NOTED } from '../../../backup/repository/repository.ts';
-import { backupMode } from '../../../config/sections/backup.ts';
+import { backupMode } from '../../../common/config/sections/backup.ts';
+import { builtInPaths } from '../../../data/backup/built-in.ts';
+import { NOTED } from '../../../data/backup/repository/repository.ts';
 import type { LocalConfig } from '../stack/config.ts';
 import { pathsIn } from '../stack/layout.ts';
 

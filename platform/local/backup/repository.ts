@@ -1,11 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { builtInPaths } from '../../../backup/built-in.ts';
-import { Repository } from '../../../backup/repository/repository.ts';
 import { shardRepository } from '../../../common/deployment/shards.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { UsageError } from '../../../common/terminal/command.ts';
+import { builtInPaths } from '../../../data/backup/built-in.ts';
+import { Repository } from '../../../data/backup/repository/repository.ts';
 import { findRestic } from '../programs/programs.ts';
 import { shardDirectory } from '../shards/paths.ts';
 import { loadLocalConfig, type LocalConfig, localConfig } from '../stack/config.ts';

@@ -3,9 +3,9 @@ import { hash } from 'node:crypto';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Repository } from '../../../backup/repository/repository.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { temporaryDirectory } from '../../../harness/directory.ts';
+import { Repository } from '../../../data/backup/repository/repository.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { findRestic } from '../programs/programs.ts';
 import { isUnannounced } from './restore-shards.ts';
 

@@ -1,16 +1,16 @@
-import type { PrivateMysqld } from '../../../backup/private-mysqld.ts';
-import type { Target } from '../../../backup/repository/catalog.ts';
-import type { Repository } from '../../../backup/repository/repository.ts';
-import { MissingError } from '../../../backup/repository/restic-errors.ts';
-import { withoutMoved } from '../../../backup/repository/succession.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { DATABASE } from '../../../common/names.ts';
+import { UsageError } from '../../../common/terminal/command.ts';
+import type { PrivateMysqld } from '../../../data/backup/private-mysqld.ts';
+import type { Target } from '../../../data/backup/repository/catalog.ts';
+import type { Repository } from '../../../data/backup/repository/repository.ts';
+import { MissingError } from '../../../data/backup/repository/restic-errors.ts';
+import { withoutMoved } from '../../../data/backup/repository/succession.ts';
 import {
   type PlannedRestore,
   findRestore,
   hasBackupBefore,
-} from '../../../backup/restore/restore.ts';
-import { Problem } from '../../../common/errors/problem.ts';
-import { DATABASE } from '../../../common/names.ts';
-import { UsageError } from '../../../common/terminal/command.ts';
+} from '../../../data/backup/restore/restore.ts';
 import type { Repositories } from './repository.ts';
 
 /*

@@ -1,23 +1,23 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Archive } from '../../../backup/binlogs/archive.ts';
-import { endLeftMysqld } from '../../../backup/private-mysqld.ts';
-import { type Catalog, targetOf } from '../../../backup/repository/catalog.ts';
-import { Lineage } from '../../../backup/repository/lineage.ts';
-import { predecessorsOf } from '../../../backup/repository/succession.ts';
-import { type EventsMode, HELD_EVENTS_NOTE } from '../../../backup/restore/held-events.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { CACHE_DIR, WORK_DIR } from '../../../common/paths.ts';
+import { type MemberDirectory, memberDirectory } from '../../../common/servers/mysql/files.ts';
+import { EXIT, print, UsageError } from '../../../common/terminal/command.ts';
+import { progressDisplay } from '../../../common/terminal/display.ts';
+import { Archive } from '../../../data/backup/binlogs/archive.ts';
+import { endLeftMysqld } from '../../../data/backup/private-mysqld.ts';
+import { type Catalog, targetOf } from '../../../data/backup/repository/catalog.ts';
+import { Lineage } from '../../../data/backup/repository/lineage.ts';
+import { predecessorsOf } from '../../../data/backup/repository/succession.ts';
+import { type EventsMode, HELD_EVENTS_NOTE } from '../../../data/backup/restore/held-events.ts';
 import {
   type PlannedRestore,
   announcement,
   carryOut,
   findRestore,
-} from '../../../backup/restore/restore.ts';
-import { settingsReport } from '../../../backup/restore/settings-report.ts';
-import { Problem } from '../../../common/errors/problem.ts';
-import { CACHE_DIR, WORK_DIR } from '../../../common/paths.ts';
-import { EXIT, print, UsageError } from '../../../common/terminal/command.ts';
-import { progressDisplay } from '../../../common/terminal/display.ts';
-import { type MemberDirectory, memberDirectory } from '../../../servers/mysql/files.ts';
+} from '../../../data/backup/restore/restore.ts';
+import { settingsReport } from '../../../data/backup/restore/settings-report.ts';
 import { findMysql } from '../programs/programs.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { loadLocalConfig } from '../stack/config.ts';

@@ -1,10 +1,10 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { Changed } from '../../../backup/repository/catalog.ts';
-import { comparable } from '../../../backup/restore/installation-settings.ts';
+import { defaultOf, fieldAt } from '../../../common/config/fields.ts';
 import { writeJson } from '../../../common/system/write-json.ts';
-import { defaultOf, fieldAt } from '../../../config/fields.ts';
+import type { Changed } from '../../../data/backup/repository/catalog.ts';
+import { comparable } from '../../../data/backup/restore/installation-settings.ts';
 import type { LocalConfig } from '../stack/config.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { recordUse } from './in-use.ts';

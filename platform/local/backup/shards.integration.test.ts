@@ -4,13 +4,19 @@ import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Range } from '../../../backup/repository/catalog.ts';
 import { API_PATH } from '../../../common/names.ts';
-import { asEnvironment, runCli, startCli, stdoutOf, freeConfig } from '../../../harness/cli.ts';
-import { temporaryDirectory } from '../../../harness/directory.ts';
-import { startUntilReady } from '../../../harness/testing/stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import type { Range } from '../../../data/backup/repository/catalog.ts';
+import {
+  asEnvironment,
+  runCli,
+  startCli,
+  stdoutOf,
+  freeConfig,
+} from '../../../drills/harness/cli.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import { ask } from '../../../service/testing/http.ts';
+import { startUntilReady } from '../../../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { storedShards } from '../shards/paths.ts';
 import { storedSecrets } from '../stack/data-directory.ts';

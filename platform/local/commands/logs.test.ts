@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../../harness/directory.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { lastLines, readFrom } from './logs.ts';
 
 test('lastLines also reads the rotated file if the current log is too short', () => {

@@ -1,5 +1,5 @@
+import { isSettingVariable } from '../../../common/config/variables.ts';
 import { EXIT, print } from '../../../common/terminal/command.ts';
-import { isSettingVariable } from '../../../config/variables.ts';
 import { prepareOlderGateways } from '../gateway/older-release.ts';
 import type { ReloadRequest } from '../stack/reload.ts';
 import { tellSupervisor } from './control.ts';

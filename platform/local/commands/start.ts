@@ -7,11 +7,13 @@
  * - supervisor/ starts, probes and restarts the processes.
  * - programs/ finds or downloads the server binaries.
  * - mysql/, redis/, gateway/ and virtual-ip/ prepare those components.
- * - shards/, databases/, upgrade/ and backup/ implement the local side of those features.
+ * - shards/, databases/, upgrade/ and data/backup/ implement the local side of those features.
  * - links/ has the TCP proxies that simulate network partitions.
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Sources } from '../../../common/config/load.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { API_PATH } from '../../../common/names.ts';
 import { builtInToken } from '../../../common/security/api-token.ts';
@@ -24,8 +26,6 @@ import {
   type Identity,
 } from '../../../common/system/processes.ts';
 import { EXIT } from '../../../common/terminal/command.ts';
-import type { Sources } from '../../../config/load.ts';
-import type { Settings } from '../../../config/settings.ts';
 import { createAtStart } from '../databases/declared.ts';
 import { createDisplay, watchStart, type Display } from '../display.ts';
 import { gatewayAddress } from '../gateway.ts';

@@ -1,7 +1,7 @@
 import { Problem } from '../../../common/errors/problem.ts';
-import { requestFor } from '../../../maintenance/databases/declared.ts';
-import { databases as operation } from '../../../maintenance/databases/operation.ts';
-import { runInline } from '../../../maintenance/inline.ts';
+import { requestFor } from '../../maintenance/databases/declared.ts';
+import { databases as operation } from '../../maintenance/databases/operation.ts';
+import { runInline } from '../../maintenance/inline.ts';
 import { localInstallation } from '../installation.ts';
 import type { Host } from '../stack/host.ts';
 

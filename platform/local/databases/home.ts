@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { USERS } from '../../../common/names.ts';
-import type { Databases } from '../../../maintenance/databases/home.ts';
-import { memberDirectory } from '../../../servers/mysql/files.ts';
+import { memberDirectory } from '../../../common/servers/mysql/files.ts';
+import type { Databases } from '../../maintenance/databases/home.ts';
 import { requireStatus } from '../commands/running.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { readSecrets } from '../stack/data-directory.ts';

@@ -1,7 +1,7 @@
+import type { Settings } from '../../../common/config/settings.ts';
 import { certificateExpiries, type Server } from '../../../common/expiry/certificates.ts';
 import { expiryViews, type ExpiryView } from '../../../common/expiry/expiry.ts';
-import type { Settings } from '../../../config/settings.ts';
-import { readCertificateOfAnyDate, type PemFiles } from '../../../servers/certificate.ts';
+import { readCertificateOfAnyDate, type PemFiles } from '../../../common/servers/certificate.ts';
 import { httpsCertificate } from '../edge.ts';
 import { ownCertificate } from '../gateway/tls.ts';
 

@@ -4,8 +4,8 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { programPath } from '../../../common/paths.ts';
-import { asEnvironment, freeConfig, runCli } from '../../../harness/cli.ts';
-import { temporaryDirectory } from '../../../harness/directory.ts';
+import { asEnvironment, freeConfig, runCli } from '../../../drills/harness/cli.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import type { Finding } from '../../doctor/finding.ts';
 import { hold } from '../stack/free-ports.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { operatorView } from '../../../harness/testing/views.ts';
 import type { OperatorView } from '../../../operator/view.ts';
+import { operatorView } from '../../../testing/fixtures/views.ts';
 import { checkOperator } from '../../doctor/check-status.ts';
 import { passes } from '../../doctor/finding.ts';
 import { reportLines } from '../../doctor/report.ts';

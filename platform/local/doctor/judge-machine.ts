@@ -1,6 +1,6 @@
+import { OPEN_FILES } from '../../../common/servers/nginx/conf.ts';
+import { MINIMUM, TITLE } from '../../../common/servers/programs/version.ts';
 import { LEAST_FREE_BYTES } from '../../../common/system/directories.ts';
-import { OPEN_FILES } from '../../../servers/nginx/conf.ts';
-import { MINIMUM, TITLE } from '../../../servers/programs/version.ts';
 import { judgeExpiries } from '../../doctor/check-expiry.ts';
 import { checkProcesses, checkStatus } from '../../doctor/check-status.ts';
 import { error, errorFrom, judged, ok, orOk, warning, type Finding } from '../../doctor/finding.ts';

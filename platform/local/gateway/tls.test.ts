@@ -3,8 +3,8 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { settingsFrom } from '../../../config/settings.ts';
-import { temporaryDirectory } from '../../../harness/directory.ts';
+import { settingsFrom } from '../../../common/config/settings.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { prepareGatewayTls } from './tls.ts';
 
 test("the gateway's TLS certificate is regenerated only if it is damaged or its CA certificate is missing", () => {

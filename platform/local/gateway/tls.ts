@@ -1,16 +1,16 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Settings } from '../../../common/config/settings.ts';
 import { diskProblem } from '../../../common/errors/problem.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import { makeAuthority, makeCertificate } from '../../../common/security/certificate.ts';
-import { pathFrom } from '../../../common/terminal/command.ts';
-import type { Settings } from '../../../config/settings.ts';
 import {
   dateWarning,
   readCertificate,
   readCertificateOfAnyDate,
   type PemFiles,
-} from '../../../servers/certificate.ts';
+} from '../../../common/servers/certificate.ts';
+import { pathFrom } from '../../../common/terminal/command.ts';
 
 const DIRECTORY = 'gateway-tls';
 const VALID_DAYS = 3650;

@@ -1,5 +1,5 @@
+import { liveVariables } from '../../../common/config/sections/gateway.ts';
 import type { GatewayVariables } from '../../../common/deployment/gateway-settings.ts';
-import { liveVariables } from '../../../config/sections/gateway.ts';
 import { shardVariables } from '../shards/config.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '../../../common/async/wait.ts';
 import type { History, HistoryEntry } from '../../../common/history/entry.ts';
-import { TestStack } from '../../../harness/testing/stack.ts';
-import { SLOW } from '../../../harness/wait.ts';
+import { SLOW } from '../../../drills/harness/wait.ts';
+import { TestStack } from '../../../testing/fixtures/stack.ts';
 import { localHistory } from './read.ts';
 
 test(

@@ -1,6 +1,6 @@
+import { MAX_COUNTS, MIN_COUNTS, type Counts } from '../../../common/config/sections/counts.ts';
 import type { MemberAddress } from '../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../common/names.ts';
-import { MAX_COUNTS, MIN_COUNTS, type Counts } from '../../../config/sections/counts.ts';
 import type { Topology } from '../stack/config.ts';
 import { membersFrom, numbered, pathsIn, portsFrom } from '../stack/layout.ts';
 

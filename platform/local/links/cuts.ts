@@ -1,4 +1,4 @@
-import { MAX_COUNTS } from '../../../config/sections/counts.ts';
+import { MAX_COUNTS } from '../../../common/config/sections/counts.ts';
 import { numbered, syncProxyName } from '../stack/layout.ts';
 import { ownPortsOf } from './connections.ts';
 import type { LinkHandle, Links, Traveller } from './links.ts';

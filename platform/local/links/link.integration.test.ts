@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '../../../harness/ports.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import { freePorts } from '../../../drills/harness/ports.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import { Link } from './link.ts';
 
 const LIMIT = { timeout: 10_000 };

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reservePorts } from '../../../harness/ports.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import { reservePorts } from '../../../drills/harness/ports.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import { portsFrom } from '../stack/layout.ts';
 import { Links } from './links.ts';
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
+import { MAX_COUNTS } from '../../../common/config/sections/counts.ts';
 import { programPath } from '../../../common/paths.ts';
-import { MAX_COUNTS } from '../../../config/sections/counts.ts';
 import { numbered, portsFrom } from '../stack/layout.ts';
 import { webToMysql } from './addresses.ts';
 import type { Link } from './link.ts';

@@ -3,14 +3,14 @@ import { appendFileSync, existsSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { CACHE_DIR } from '../../../common/paths.ts';
+import { type MemberDirectory, memberDirectory } from '../../../common/servers/mysql/files.ts';
+import { prepareMember } from '../../../common/servers/mysql/start.ts';
 import { RunError, run } from '../../../common/system/run.ts';
-import { temporaryDirectory } from '../../../harness/directory.ts';
-import { freePorts } from '../../../harness/ports.ts';
-import { openReplication } from '../../../harness/replication.ts';
-import { TEST_PASSWORDS, startMembers, testPrograms } from '../../../harness/servers.ts';
-import { largeGtidSet } from '../../../harness/testing/gtids.ts';
-import { type MemberDirectory, memberDirectory } from '../../../servers/mysql/files.ts';
-import { prepareMember } from '../../../servers/mysql/start.ts';
+import { freePorts } from '../../../drills/harness/ports.ts';
+import { largeGtidSet } from '../../../testing/fixtures/gtids.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
+import { openReplication } from '../../../testing/harness/replication.ts';
+import { TEST_PASSWORDS, startMembers, testPrograms } from '../../../testing/harness/servers.ts';
 import { MemberRepair } from './repair.ts';
 
 /* Tests the diagnosis of startup failures with a real mysqld. */

@@ -3,9 +3,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { CACHE_DIR } from '../../../common/paths.ts';
+import { memberDirectory, type MemberDirectory } from '../../../common/servers/mysql/files.ts';
 import type { Program } from '../../../common/system/run.ts';
-import { temporaryDirectory } from '../../../harness/directory.ts';
-import { memberDirectory, type MemberDirectory } from '../../../servers/mysql/files.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { dataVersion, refuseOlderPatch } from './data-version.ts';
 
 function memberWith(root: string, version: string): MemberDirectory {

@@ -3,9 +3,13 @@ import { join } from 'node:path';
 import { Problem } from '../../../common/errors/problem.ts';
 import { compareSeries, seriesOf } from '../../../common/mysql/series.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
+import {
+  memberDirectory,
+  runOnFiles,
+  type MemberDirectory,
+} from '../../../common/servers/mysql/files.ts';
+import { askVersion, compareVersions } from '../../../common/servers/programs/version.ts';
 import type { Program } from '../../../common/system/run.ts';
-import { memberDirectory, runOnFiles, type MemberDirectory } from '../../../servers/mysql/files.ts';
-import { askVersion, compareVersions } from '../../../servers/programs/version.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
 
 const versionIn = async (directory: MemberDirectory): Promise<string | undefined> =>

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../../harness/directory.ts';
-import { waitFor } from '../../../harness/wait.ts';
-import { memberDirectory, runOnFiles } from '../../../servers/mysql/files.ts';
+import { memberDirectory, runOnFiles } from '../../../common/servers/mysql/files.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { dropOldBinlogs } from './kept-binlogs.ts';
 
 const UUID = '11111111-2222-3333-4444-555555555555';

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type MemberDirectory, runOnFiles } from '../../../servers/mysql/files.ts';
+import { type MemberDirectory, runOnFiles } from '../../../common/servers/mysql/files.ts';
 
 /** The operator expects a purge to free its space within seconds. */
 const POLL_MS = 2000;

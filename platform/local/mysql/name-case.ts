@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
-import { ConfigError } from '../../../config/environment.ts';
-import { memberDirectory } from '../../../servers/mysql/files.ts';
-import { hasLowerCaseNames, wantsLowerCaseNames } from '../../../servers/mysql/name-case.ts';
+import { ConfigError } from '../../../common/config/environment.ts';
+import { memberDirectory } from '../../../common/servers/mysql/files.ts';
+import { hasLowerCaseNames, wantsLowerCaseNames } from '../../../common/servers/mysql/name-case.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
 import type { StackDependencies } from '../stack/specs/parts.ts';
 

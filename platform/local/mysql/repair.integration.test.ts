@@ -6,9 +6,9 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { signalGroup } from '../../../common/system/processes.ts';
-import { temporaryDirectory } from '../../../harness/directory.ts';
-import { TestStack } from '../../../harness/testing/stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
+import { TestStack } from '../../../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { pathsIn } from '../stack/layout.ts';
 

@@ -1,16 +1,16 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { quoted, shellCommand, supervisorClient } from '../../../servers/mysql/client.ts';
-import { type MemberDirectory, runOnFiles } from '../../../servers/mysql/files.ts';
-import { emptyDataIn } from '../../../servers/mysql/initialize.ts';
+import { quoted, shellCommand, supervisorClient } from '../../../common/servers/mysql/client.ts';
+import { type MemberDirectory, runOnFiles } from '../../../common/servers/mysql/files.ts';
+import { emptyDataIn } from '../../../common/servers/mysql/initialize.ts';
 import type { Programs } from '../programs/programs.ts';
 import { olderPart } from '../supervisor/log-file.ts';
 import type { Ending, Recovery } from '../supervisor/spec.ts';
 
 /*
  * Detects corrupt data on a local MySQL member, and moves it aside so that the member can be
- * re-seeded. The logic is in servers/mysql/damage.sh, which the pods also use.
+ * re-seeded. The logic is in common/servers/mysql/damage.sh, which the pods also use.
  */
 
 /** The options of {@link MemberRepair}. */
@@ -28,7 +28,7 @@ export interface RepairOptions {
   readonly everyMs: number;
 }
 
-const SCRIPT = join(import.meta.dirname, '../../../servers/mysql/damage.sh');
+const SCRIPT = join(import.meta.dirname, '../../../common/servers/mysql/damage.sh');
 /**
  * The count of consecutive failures is reset once mysqld has been responding for this many
  * milliseconds.

@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isOnPath } from '../../../common/servers/programs/installed.ts';
+import { compareVersions, upstreamVersion } from '../../../common/servers/programs/version.ts';
 import { run, RunError } from '../../../common/system/run.ts';
-import { isOnPath } from '../../../servers/programs/installed.ts';
-import { compareVersions, upstreamVersion } from '../../../servers/programs/version.ts';
 
 /** Whether apt is available, as on Debian, Ubuntu and their derivatives. */
 export const hasApt = (): boolean =>

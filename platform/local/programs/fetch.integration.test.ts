@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { temporaryDirectory } from '../../../harness/directory.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { hasApt } from './apt.ts';
 
 const LIMIT = { timeout: 180_000, skip: hasApt() ? false : 'this machine has no apt' };

@@ -12,7 +12,6 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { diskProblem, Problem, saysDiskFull } from '../../../common/errors/problem.ts';
-import { run, RunError } from '../../../common/system/run.ts';
 import {
   CONDA_FORGE,
   DESCRIPTION,
@@ -20,9 +19,10 @@ import {
   fetchedProgram,
   type Description,
   type ProgramsByName,
-} from '../../../servers/programs/fetched.ts';
-import { isOnPath } from '../../../servers/programs/installed.ts';
-import { askVersion, TITLE, type Product } from '../../../servers/programs/version.ts';
+} from '../../../common/servers/programs/fetched.ts';
+import { isOnPath } from '../../../common/servers/programs/installed.ts';
+import { askVersion, TITLE, type Product } from '../../../common/servers/programs/version.ts';
+import { run, RunError } from '../../../common/system/run.ts';
 import {
   Apt,
   hasApt,

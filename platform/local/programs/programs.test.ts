@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
-import { temporaryDirectory } from '../../../harness/directory.ts';
-import { programsOnPath } from '../../../servers/programs/installed.ts';
+import { programsOnPath } from '../../../common/servers/programs/installed.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { howToInstall } from './programs.ts';
 
 const PATH = process.env['PATH'];

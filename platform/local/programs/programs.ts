@@ -1,10 +1,14 @@
 import { Problem } from '../../../common/errors/problem.ts';
 import { seriesOf, SUPPORTED_SERIES } from '../../../common/mysql/series.ts';
+import type { VrrpPrograms } from '../../../common/servers/keepalived/kernel.ts';
+import type { ProgramsByName } from '../../../common/servers/programs/fetched.ts';
+import {
+  findInstalled,
+  type MysqlPrograms,
+  NAMES,
+} from '../../../common/servers/programs/installed.ts';
+import { MINIMUM, TITLE, type Product } from '../../../common/servers/programs/version.ts';
 import type { Program } from '../../../common/system/run.ts';
-import type { VrrpPrograms } from '../../../servers/keepalived/kernel.ts';
-import type { ProgramsByName } from '../../../servers/programs/fetched.ts';
-import { findInstalled, type MysqlPrograms, NAMES } from '../../../servers/programs/installed.ts';
-import { MINIMUM, TITLE, type Product } from '../../../servers/programs/version.ts';
 import { canFetch, fetchProducts, type FetchOptions } from './fetch.ts';
 
 export type { FetchProgress } from './fetch.ts';

@@ -1,13 +1,13 @@
 import { Problem, saysDiskFull } from '../../../common/errors/problem.ts';
 import { seriesOf, SUPPORTED_SERIES } from '../../../common/mysql/series.ts';
-import { RunError } from '../../../common/system/run.ts';
 import {
   compareVersions,
   isNewEnough,
   MINIMUM,
   TITLE,
   type Product,
-} from '../../../servers/programs/version.ts';
+} from '../../../common/servers/programs/version.ts';
+import { RunError } from '../../../common/system/run.ts';
 import type { Apt } from './apt.ts';
 import type { Pin } from './conda/pin.ts';
 

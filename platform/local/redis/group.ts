@@ -1,4 +1,4 @@
-import type { SentinelGroup } from '../../../servers/redis/sentinel-group.ts';
+import type { SentinelGroup } from '../../../common/servers/redis/sentinel-group.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import type { StackDependencies } from '../stack/specs/parts.ts';

@@ -1,8 +1,8 @@
 import { SELF_TEST_MS, type SelfTest } from '../../../common/health/self-test.ts';
 import { isSameEndpoint, type Endpoint } from '../../../common/mysql/members.ts';
 import { REDIS_MASTER } from '../../../common/names.ts';
-import { parseInfo, sourceOf, type Info } from '../../../servers/redis/self-test.ts';
-import { quorumOf } from '../../../servers/redis/sentinel-group.ts';
+import { parseInfo, sourceOf, type Info } from '../../../common/servers/redis/self-test.ts';
+import { quorumOf } from '../../../common/servers/redis/sentinel-group.ts';
 import { askRedis, keptConnection } from './ask.ts';
 
 export interface RedisTest {

@@ -2,13 +2,13 @@ import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 import { diskProblem } from '../../../common/errors/problem.ts';
 import type { Endpoint } from '../../../common/mysql/members.ts';
-import { argvOf, type Program } from '../../../common/system/run.ts';
 import {
   renderRedis,
   renderSentinel,
   type RedisSettings,
   type SentinelSettings,
-} from '../../../servers/redis/settings.ts';
+} from '../../../common/servers/redis/settings.ts';
+import { argvOf, type Program } from '../../../common/system/run.ts';
 import { currentMaster } from './ask.ts';
 
 export interface RedisStart {

@@ -1,8 +1,8 @@
+import { shardBasePort, shardConflict } from '../../../common/config/sections/shards.ts';
+import { setAt } from '../../../common/config/tree.ts';
 import { furtherShards, shardRepository } from '../../../common/deployment/shards.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { membersText } from '../../../common/mysql/members.ts';
-import { shardBasePort, shardConflict } from '../../../config/sections/shards.ts';
-import { setAt } from '../../../config/tree.ts';
 import { NO_API, type LocalConfig } from '../stack/config.ts';
 import { checkPath, readSecrets } from '../stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';

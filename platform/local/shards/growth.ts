@@ -1,7 +1,7 @@
 import { furtherShards } from '../../../common/deployment/shards.ts';
-import { whyNotHealthy } from '../../../maintenance/health.ts';
-import { checkGrowth } from '../../../maintenance/shards/next.ts';
-import type { ObservedShard, ObservedShards, Shards } from '../../../maintenance/shards/shards.ts';
+import { whyNotHealthy } from '../../maintenance/health.ts';
+import { checkGrowth } from '../../maintenance/shards/next.ts';
+import type { ObservedShard, ObservedShards, Shards } from '../../maintenance/shards/shards.ts';
 import type { Host } from '../stack/host.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { stackSpecs } from '../stack/specs.ts';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { parseCounts } from '../../../common/config/sections/counts.ts';
+import { MAX_SHARDS, shardBasePort } from '../../../common/config/sections/shards.ts';
 import { withShard } from '../../../common/errors/hints.ts';
-import { parseCounts } from '../../../config/sections/counts.ts';
-import { MAX_SHARDS, shardBasePort } from '../../../config/sections/shards.ts';
-import { runCli } from '../../../harness/cli.ts';
-import { temporaryDirectory } from '../../../harness/directory.ts';
+import { runCli } from '../../../drills/harness/cli.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { linkPortFrom } from '../links/cuts.ts';
 import { loadLocalConfig } from '../stack/config.ts';
 import { pathsIn } from '../stack/layout.ts';

@@ -1,11 +1,11 @@
+import { backupMode } from '../../../common/config/sections/backup.ts';
 import { furtherShards } from '../../../common/deployment/shards.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
+import { memberDirectory } from '../../../common/servers/mysql/files.ts';
+import { initializeMembers } from '../../../common/servers/mysql/initialize.ts';
+import { findInstalled } from '../../../common/servers/programs/installed.ts';
 import type { Progress } from '../../../common/terminal/progress.ts';
-import { backupMode } from '../../../config/sections/backup.ts';
-import { memberDirectory } from '../../../servers/mysql/files.ts';
-import { initializeMembers } from '../../../servers/mysql/initialize.ts';
-import { findInstalled } from '../../../servers/programs/installed.ts';
 import { SAME_SITE_NOTE } from '../../status/health.ts';
 import { prepareEdge } from '../edge.ts';
 import { checkGateway, interruptGateway } from '../gateway.ts';

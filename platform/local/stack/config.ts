@@ -1,13 +1,18 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
+import { ConfigError } from '../../../common/config/environment.ts';
+import {
+  loadSettings,
+  printWarnings,
+  type Loaded,
+  type Sources,
+} from '../../../common/config/load.ts';
+import { countsOf, type Counts } from '../../../common/config/sections/counts.ts';
 import type { CacheLayer } from '../../../common/names.ts';
 import { pathFrom } from '../../../common/terminal/command.ts';
-import { ConfigError } from '../../../config/environment.ts';
-import { loadSettings, printWarnings, type Loaded, type Sources } from '../../../config/load.ts';
-import { countsOf, type Counts } from '../../../config/sections/counts.ts';
 
-export { PORT_SPAN } from '../../../config/schema.ts';
+export { PORT_SPAN } from '../../../common/config/schema.ts';
 
 /**
  * The environment variable with the base port of the TCP proxies through which drills simulate

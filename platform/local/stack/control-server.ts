@@ -2,16 +2,16 @@ import { timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
+import { ConfigError } from '../../../common/config/environment.ts';
+import { parseCounts, type WantedCounts } from '../../../common/config/sections/counts.ts';
 import type { Store, Versioned } from '../../../common/deployment/store.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { LOOPBACK } from '../../../common/names.ts';
+import type { MysqlPrograms } from '../../../common/servers/programs/installed.ts';
 import { UsageError } from '../../../common/terminal/command.ts';
-import { ConfigError } from '../../../config/environment.ts';
-import { parseCounts, type WantedCounts } from '../../../config/sections/counts.ts';
-import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
-import type { Report } from '../../../migrate/process/supervisor.ts';
-import type { Logins } from '../../../migrate/state.ts';
-import type { MysqlPrograms } from '../../../servers/programs/installed.ts';
+import type { Report } from '../../../data/migrate/process/supervisor.ts';
+import type { Logins } from '../../../data/migrate/state.ts';
+import type { OperationRecord, RecordStore } from '../../maintenance/record.ts';
 import type { StackStatus } from '../../status/view.ts';
 import { takenText } from './free-ports.ts';
 import type { ReloadReport, ReloadRequest } from './reload.ts';
@@ -79,7 +79,7 @@ async function respond(
   const route = `${request.method} ${request.url}`;
   if (route === 'GET /status') return reply(response, 200, await control.status());
   if (route === 'GET /metrics') {
-    const { sendMetrics } = await import('../../../migrate/process/metrics.ts');
+    const { sendMetrics } = await import('../../../data/migrate/process/metrics.ts');
     return await sendMetrics(response, await control.migration());
   }
   if (!CHANGES.includes(route))

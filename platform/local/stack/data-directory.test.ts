@@ -11,7 +11,7 @@ import {
 import { join } from 'node:path';
 import { beforeEach, test } from 'node:test';
 import { Problem } from '../../../common/errors/problem.ts';
-import { temporaryDirectory } from '../../../harness/directory.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import {
   backupPassword,
   checkPath,

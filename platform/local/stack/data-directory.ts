@@ -2,11 +2,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { USERS } from '../../../common/names.ts';
 import { ADDED_LATER, newSecret, SECRET_KEYS } from '../../../common/security/secrets.ts';
+import type { Passwords } from '../../../common/servers/mysql/accounts.ts';
+import type { RedisPasswords } from '../../../common/servers/redis/settings.ts';
 import { freeBytes, LEAST_FREE_BYTES } from '../../../common/system/directories.ts';
 import { writeJson } from '../../../common/system/write-json.ts';
-import type { Secrets as Stored } from '../../../maintenance/installation.ts';
-import type { Passwords } from '../../../servers/mysql/accounts.ts';
-import type { RedisPasswords } from '../../../servers/redis/settings.ts';
+import type { Secrets as Stored } from '../../maintenance/installation.ts';
 import { pathsIn } from './layout.ts';
 
 /**

@@ -4,9 +4,9 @@ import { Changes } from '../../../common/async/changes.ts';
 import type { Store } from '../../../common/deployment/store.ts';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { writeJson } from '../../../common/system/write-json.ts';
-import type { OperationRecord, RecordStore } from '../../../maintenance/record.ts';
-import { parseLogins } from '../../../migrate/process/parse-logins.ts';
-import type { Logins } from '../../../migrate/state.ts';
+import { parseLogins } from '../../../data/migrate/process/parse-logins.ts';
+import type { Logins } from '../../../data/migrate/state.ts';
+import type { OperationRecord, RecordStore } from '../../maintenance/record.ts';
 import { pathsIn } from './layout.ts';
 
 /** @public Releases up to 0.5.0 defined it here. */

@@ -1,4 +1,4 @@
-import { FollowerSupervisor } from '../../../migrate/process/supervisor.ts';
+import { FollowerSupervisor } from '../../../data/migrate/process/supervisor.ts';
 import { loginFile, untilStoreChange } from './file-store.ts';
 import type { Host } from './host.ts';
 import { portsFrom } from './layout.ts';

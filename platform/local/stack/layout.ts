@@ -1,8 +1,8 @@
 import { join } from 'node:path';
+import type { Counts } from '../../../common/config/sections/counts.ts';
 import type { Endpoint, MemberAddress } from '../../../common/mysql/members.ts';
 import { SYNC_PROXY_PORTS } from '../../../common/mysql/sync-proxy.ts';
 import { LOOPBACK } from '../../../common/names.ts';
-import type { Counts } from '../../../config/sections/counts.ts';
 
 /** The environment that child processes inherit: this process's own, without npm's variables. */
 export const inherited = (): Record<string, string> =>
@@ -53,7 +53,7 @@ export const SYNC_PROXIES: { readonly host: string; readonly offset: number } =
 
 /**
  * The gateways' metrics ports, as offsets from the base port. Their MySQL ports (offsets 6 and 7)
- * are defined in `config/sections/gateway.ts`.
+ * are defined in `common/config/sections/gateway.ts`.
  */
 const GATEWAY_METRICS_OFFSETS = [29, 39, 78];
 

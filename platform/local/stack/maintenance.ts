@@ -1,9 +1,9 @@
 import { Mutex } from '../../../common/async/mutex.ts';
 import { Problem } from '../../../common/errors/problem.ts';
-import { OPERATIONS } from '../../../maintenance/operations.ts';
-import { Reconciler, type ReconcilerOptions } from '../../../maintenance/reconciler.ts';
-import { isStalled, operationStatus, type RecordStore } from '../../../maintenance/record.ts';
-import { refusal } from '../../../maintenance/request.ts';
+import { OPERATIONS } from '../../maintenance/operations.ts';
+import { Reconciler, type ReconcilerOptions } from '../../maintenance/reconciler.ts';
+import { isStalled, operationStatus, type RecordStore } from '../../maintenance/record.ts';
+import { refusal } from '../../maintenance/request.ts';
 import { recordFile, untilStoreChange } from './file-store.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { changedPaths } from '../../../config/describe.ts';
-import { ConfigError } from '../../../config/environment.ts';
+import { changedPaths } from '../../../common/config/describe.ts';
+import { ConfigError } from '../../../common/config/environment.ts';
 import { loadLocalConfig, type LocalConfig } from './config.ts';
 
 /**

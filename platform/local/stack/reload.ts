@@ -1,9 +1,9 @@
+import { changedPaths } from '../../../common/config/describe.ts';
+import { ConfigError, type Variables } from '../../../common/config/environment.ts';
+import { fieldAt } from '../../../common/config/fields.ts';
+import { backupMode } from '../../../common/config/sections/backup.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import { changedPaths } from '../../../config/describe.ts';
-import { ConfigError, type Variables } from '../../../config/environment.ts';
-import { fieldAt } from '../../../config/fields.ts';
-import { backupMode } from '../../../config/sections/backup.ts';
-import { validateOptions } from '../../../servers/mysql/options.ts';
+import { validateOptions } from '../../../common/servers/mysql/options.ts';
 import { movingNotes, usesBuiltIn } from '../backup/in-use.ts';
 import { prepareEdge } from '../edge.ts';
 import { checkOwnCertificate, prepareGatewayTls } from '../gateway/tls.ts';

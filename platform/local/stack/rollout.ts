@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../../common/errors/problem.ts';
-import { whyNotHealthy, whyNotRunning, whyNotWarm } from '../../../maintenance/health.ts';
-import { watchProgress } from '../../../maintenance/progress.ts';
-import { nextRestart } from '../../../maintenance/rolling-restart.ts';
+import { whyNotHealthy, whyNotRunning, whyNotWarm } from '../../maintenance/health.ts';
+import { watchProgress } from '../../maintenance/progress.ts';
+import { nextRestart } from '../../maintenance/rolling-restart.ts';
 import type { ProcessKind } from '../../status/process.ts';
 import type { StackStatus } from '../../status/view.ts';
 import type { ProcessSpec } from '../supervisor/spec.ts';

@@ -1,10 +1,10 @@
 import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Counts, Tier } from '../../../common/config/sections/counts.ts';
 import { needsApi } from '../../../common/deployment/database-only.ts';
 import { Problem } from '../../../common/errors/problem.ts';
-import type { Counts, Tier } from '../../../config/sections/counts.ts';
-import type { Replica, Tiers } from '../../../maintenance/scale/tiers.ts';
-import { handOver, reconcileSentinels } from '../../../servers/redis/sentinel-group.ts';
+import { handOver, reconcileSentinels } from '../../../common/servers/redis/sentinel-group.ts';
+import type { Replica, Tiers } from '../../maintenance/scale/tiers.ts';
 import type { ProcessKind } from '../../status/process.ts';
 import { publishRedisAddresses } from '../redis/addresses.ts';
 import { currentMaster } from '../redis/ask.ts';

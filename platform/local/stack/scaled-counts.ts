@@ -1,10 +1,15 @@
 import { readFileSync, rmSync } from 'node:fs';
+import { ConfigError } from '../../../common/config/environment.ts';
+import { violations } from '../../../common/config/rules.ts';
+import {
+  COUNT_PATHS,
+  TIERS,
+  type Counts,
+  type Tier,
+} from '../../../common/config/sections/counts.ts';
+import { isTree, setAt, valueAt } from '../../../common/config/tree.ts';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { writeJson } from '../../../common/system/write-json.ts';
-import { ConfigError } from '../../../config/environment.ts';
-import { violations } from '../../../config/rules.ts';
-import { COUNT_PATHS, TIERS, type Counts, type Tier } from '../../../config/sections/counts.ts';
-import { isTree, setAt, valueAt } from '../../../config/tree.ts';
 import type { LocalConfig } from './config.ts';
 import { pathsIn } from './layout.ts';
 

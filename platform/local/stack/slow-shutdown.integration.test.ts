@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { temporaryDirectory } from '../../../harness/directory.ts';
-import { DiskFaults } from '../../../harness/disk-faults.ts';
-import { TestStack } from '../../../harness/testing/stack.ts';
+import { DiskFaults } from '../../../drills/harness/disk-faults.ts';
+import { TestStack } from '../../../testing/fixtures/stack.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { pathsIn } from './layout.ts';
 

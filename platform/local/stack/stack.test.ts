@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MAX_COUNTS } from '../../../config/sections/counts.ts';
-import { reservePorts } from '../../../harness/ports.ts';
+import { MAX_COUNTS } from '../../../common/config/sections/counts.ts';
+import { reservePorts } from '../../../drills/harness/ports.ts';
 import { PORT_SPAN } from './config.ts';
 import { claimPorts, hold, takenText } from './free-ports.ts';
 import { allPorts, baseOf, portsFrom, syncProxyPorts } from './layout.ts';

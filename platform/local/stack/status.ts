@@ -1,9 +1,9 @@
-import type { BackupView } from '../../../backup/status.ts';
+import type { VirtualIpSettings } from '../../../common/config/sections/virtual-ip.ts';
 import { LOOPBACK } from '../../../common/names.ts';
+import type { VirtualIpView } from '../../../common/servers/keepalived/status.ts';
 import { ask, fetchJson } from '../../../common/system/http.ts';
-import type { VirtualIpSettings } from '../../../config/sections/virtual-ip.ts';
+import type { BackupView } from '../../../data/backup/status.ts';
 import type { MemberView, OperatorView, EventView } from '../../../operator/view.ts';
-import type { VirtualIpView } from '../../../servers/keepalived/status.ts';
 import { lastFailoverIn, withEarlierEvents } from '../../status/history.ts';
 import type { ProcessStatus, ProcessView } from '../../status/process.ts';
 import { throttlingIn } from '../../status/throttling.ts';

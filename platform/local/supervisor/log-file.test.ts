@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { closeSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../../harness/directory.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { olderPart, openLog, rotateLog } from './log-file.ts';
 
 test('rotates an oversized log file while a process keeps writing to the file', (t) => {

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { groupMembers, identify } from '../../../common/system/processes.ts';
-import { temporaryDirectory } from '../../../harness/directory.ts';
-import { freePorts } from '../../../harness/ports.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import { freePorts } from '../../../drills/harness/ports.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import type { ProcessKind } from '../../status/process.ts';
 import {
   endLeftovers,

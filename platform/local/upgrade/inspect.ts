@@ -1,18 +1,18 @@
 import { resolve } from 'node:path';
+import { ConfigError } from '../../../common/config/environment.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { compareSeries } from '../../../common/mysql/series.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import type { Progress } from '../../../common/terminal/progress.ts';
-import { ConfigError } from '../../../config/environment.ts';
-import { primaryIn } from '../../../maintenance/health.ts';
-import type { Candidate } from '../../../maintenance/upgrade/check.ts';
-import { fetchedProduct } from '../../../servers/programs/fetched.ts';
+import { fetchedProduct } from '../../../common/servers/programs/fetched.ts';
 import {
   NAMES,
   programsIn,
   programsOnPath,
   type MysqlPrograms,
-} from '../../../servers/programs/installed.ts';
+} from '../../../common/servers/programs/installed.ts';
+import type { Progress } from '../../../common/terminal/progress.ts';
+import { primaryIn } from '../../maintenance/health.ts';
+import type { Candidate } from '../../maintenance/upgrade/check.ts';
 import { tellSupervisor } from '../commands/control.ts';
 import { requireStatus } from '../commands/running.ts';
 import { hasApt } from '../programs/apt.ts';

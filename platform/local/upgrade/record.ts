@@ -1,10 +1,10 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { compareSeries, seriesOf } from '../../../common/mysql/series.ts';
+import type { MysqlPrograms } from '../../../common/servers/programs/installed.ts';
+import { askVersion } from '../../../common/servers/programs/version.ts';
 import { writeJson } from '../../../common/system/write-json.ts';
-import type { Release, Upgrade } from '../../../maintenance/installation.ts';
-import type { MysqlPrograms } from '../../../servers/programs/installed.ts';
-import { askVersion } from '../../../servers/programs/version.ts';
+import type { Release, Upgrade } from '../../maintenance/installation.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { MAX_COUNTS } from '../../../config/sections/counts.ts';
-import { LOCAL_NETWORK } from '../../../config/sections/virtual-ip.ts';
+import { MAX_COUNTS } from '../../../common/config/sections/counts.ts';
+import { LOCAL_NETWORK } from '../../../common/config/sections/virtual-ip.ts';
 
 /*
  * To run a virtual IP on one machine, each nginx gets its own network namespace, attached to two

@@ -4,9 +4,9 @@
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { Problem } from '../../../common/errors/problem.ts';
+import { runAgent, type AgentOptions } from '../../../common/servers/keepalived/agent.ts';
+import type { NodeSettings } from '../../../common/servers/keepalived/node.ts';
 import { errorText, EXIT, print } from '../../../common/terminal/command.ts';
-import { runAgent, type AgentOptions } from '../../../servers/keepalived/agent.ts';
-import type { NodeSettings } from '../../../servers/keepalived/node.ts';
 import { agentFilesIn } from './node.ts';
 
 /** The content of `agent.json`. */

@@ -1,7 +1,7 @@
+import { localAddressOf } from '../../../common/config/sections/virtual-ip.ts';
+import { KernelState, type VrrpPrograms } from '../../../common/servers/keepalived/kernel.ts';
+import { LAST_TTL } from '../../../common/servers/keepalived/rules.ts';
 import { argvOf, run } from '../../../common/system/run.ts';
-import { localAddressOf } from '../../../config/sections/virtual-ip.ts';
-import { KernelState, type VrrpPrograms } from '../../../servers/keepalived/kernel.ts';
-import { LAST_TTL } from '../../../servers/keepalived/rules.ts';
 import type { FetchOptions } from '../programs/fetch.ts';
 import { findVrrpPrograms } from '../programs/programs.ts';
 import type { LocalConfig } from '../stack/config.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { localAddressOf, priorityOf } from '../../../common/config/sections/virtual-ip.ts';
+import type { NodeSettings } from '../../../common/servers/keepalived/node.ts';
 import { stateOf } from '../../../common/system/processes.ts';
-import { localAddressOf, priorityOf } from '../../../config/sections/virtual-ip.ts';
-import type { NodeSettings } from '../../../servers/keepalived/node.ts';
 import type { LocalConfig } from '../stack/config.ts';
 import { portsFrom } from '../stack/layout.ts';
 import { FRONT, NODES } from './addresses.ts';

@@ -1,11 +1,11 @@
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { MAX_COUNTS } from '../../../common/config/sections/counts.ts';
+import { localAddressOf } from '../../../common/config/sections/virtual-ip.ts';
 import { diskProblem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR, programPath } from '../../../common/paths.ts';
 import { signalGroup, signalProcess } from '../../../common/system/processes.ts';
-import { MAX_COUNTS } from '../../../config/sections/counts.ts';
-import { localAddressOf } from '../../../config/sections/virtual-ip.ts';
 import { portsOfWeb } from '../links/addresses.ts';
 import { inherited, pathsIn, portsFrom } from '../stack/layout.ts';
 import { nginxSpec } from '../stack/specs/nginx.ts';

@@ -1,16 +1,16 @@
-import { fetchJson } from '../../../common/system/http.ts';
-import { stateOf } from '../../../common/system/processes.ts';
 import {
   localAddressOf,
   priorityOf,
   type VirtualIpSettings,
-} from '../../../config/sections/virtual-ip.ts';
+} from '../../../common/config/sections/virtual-ip.ts';
 import {
   virtualIpView,
   type AgentStatus,
   type VirtualIpEvent,
   type VirtualIpView,
-} from '../../../servers/keepalived/status.ts';
+} from '../../../common/servers/keepalived/status.ts';
+import { fetchJson } from '../../../common/system/http.ts';
+import { stateOf } from '../../../common/system/processes.ts';
 import type { ProcessStatus } from '../../status/process.ts';
 
 const STATUS_TIMEOUT_MS = 1000;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { Certified } from '../../../common/security/certificate.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import { type ApiResponse, type Ask, ask, sameResponse } from '../../testing/http.ts';
 import { issue, overHttp1, serialOf, startHttpsLoad } from './https.ts';
 

@@ -1,12 +1,12 @@
-import { TABLES } from '../../../common/names.ts';
 import type {
   MemberPool,
   Position,
   Results,
   Row,
   RunOptions,
-} from '../../../mysql-client/index.ts';
-import { gtidOf } from '../../../mysql-client/topology/position.ts';
+} from '../../../common/mysql-client/index.ts';
+import { gtidOf } from '../../../common/mysql-client/topology/position.ts';
+import { TABLES } from '../../../common/names.ts';
 import type { Change } from '../changes.ts';
 import { type Rows, TRIGGERS, applied, someChange } from './properties.ts';
 import { type VirtualTime, call } from './virtual-time.ts';

@@ -1,4 +1,4 @@
-import type { Row } from '../../../mysql-client/index.ts';
+import type { Row } from '../../../common/mysql-client/index.ts';
 import { extentOf } from '../../property/sql.ts';
 import type { PageRequest } from '../../resource/parameters.ts';
 import type { Change, Extent } from '../changes.ts';

@@ -1,5 +1,5 @@
+import type { Clock } from '../../../common/mysql-client/index.ts';
 import { randomFrom } from '../../../common/values/random.ts';
-import type { Clock } from '../../../mysql-client/index.ts';
 
 interface Event {
   readonly at: number;

@@ -1,6 +1,6 @@
 import { pino } from 'pino';
-import type { MemberPool, Primary, Topology } from '../../../mysql-client/index.ts';
-import { Reader } from '../../../mysql-client/topology/read-routing.ts';
+import type { MemberPool, Primary, Topology } from '../../../common/mysql-client/index.ts';
+import { Reader } from '../../../common/mysql-client/topology/read-routing.ts';
 import { Feed } from '../feed.ts';
 import { type PageRead, type PageStore, Pages, type ReadContext } from '../pages.ts';
 import { MysqlModel, REPLICAS, type State, type Weakness } from './mysql-model.ts';

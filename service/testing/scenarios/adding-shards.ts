@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Client } from '../../../common/mysql-client/index.ts';
 import { membersText } from '../../../common/mysql/members.ts';
 import { API_PATH } from '../../../common/names.ts';
-import { freePorts } from '../../../harness/ports.ts';
-import { value } from '../../../harness/replication.ts';
-import type { TestMember } from '../../../harness/servers.ts';
+import { freePorts } from '../../../drills/harness/ports.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import {
   clientsOf,
   failOverShard0,
@@ -12,10 +12,10 @@ import {
   stack,
   startWeb,
   useThreeShards,
-} from '../../../harness/testing/service/shards.ts';
-import { runService } from '../../../harness/testing/service/stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
-import type { Client } from '../../../mysql-client/index.ts';
+} from '../../../testing/fixtures/service/shards.ts';
+import { runService } from '../../../testing/fixtures/service/stack.ts';
+import { value } from '../../../testing/harness/replication.ts';
+import type { TestMember } from '../../../testing/harness/servers.ts';
 import type { WriteLimits } from '../../http/waiting-writes.ts';
 import { Creates } from '../../shards/creates.ts';
 import { grow } from '../../shards/grow.ts';

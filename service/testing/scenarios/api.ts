@@ -3,8 +3,8 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { API_PATH as PATH } from '../../../common/names.ts';
-import { stack, webs, metric } from '../../../harness/testing/service/shared-stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
+import { stack, webs, metric } from '../../../testing/fixtures/service/shared-stack.ts';
 import { type ApiResponse, type Ask, ask } from '../http.ts';
 
 const LIMIT = { timeout: 60_000 };

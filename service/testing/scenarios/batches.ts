@@ -3,7 +3,9 @@ import { request } from 'node:http';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
+import { claim } from '../../../common/mysql-client/writes/once.ts';
 import { API_PATH as PATH } from '../../../common/names.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import {
   count,
   onReplicas,
@@ -12,9 +14,7 @@ import {
   stack,
   webs,
   metric,
-} from '../../../harness/testing/service/shared-stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
-import { claim } from '../../../mysql-client/writes/once.ts';
+} from '../../../testing/fixtures/service/shared-stack.ts';
 import { type ApiResponse, ask, sameResponse, statusesOf } from '../http.ts';
 
 const LIMIT = { timeout: 60_000 };

@@ -2,8 +2,11 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
+import type { Client, Primary } from '../../../common/mysql-client/index.ts';
+import { clientOf } from '../../../common/mysql-client/testing/client.ts';
 import { API_PATH } from '../../../common/names.ts';
 import { randomFrom } from '../../../common/values/random.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import {
   onReplicas,
   primary,
@@ -11,10 +14,7 @@ import {
   webs,
   metric,
   delayReplicas,
-} from '../../../harness/testing/service/shared-stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
-import type { Client, Primary } from '../../../mysql-client/index.ts';
-import { clientOf } from '../../../mysql-client/testing/client.ts';
+} from '../../../testing/fixtures/service/shared-stack.ts';
 import { changeSources, openGaps, readFeed } from '../../cache/feed-table.ts';
 import { type ApiResponse, type Ask, ask, cookieOf } from '../http.ts';
 

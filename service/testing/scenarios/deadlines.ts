@@ -4,7 +4,7 @@ import { Agent } from 'node:http';
 import { before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PATH as PATH } from '../../../common/names.ts';
-import { value } from '../../../harness/replication.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import {
   count,
   create,
@@ -14,8 +14,8 @@ import {
   primary,
   stack,
   webs,
-} from '../../../harness/testing/service/shared-stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
+} from '../../../testing/fixtures/service/shared-stack.ts';
+import { value } from '../../../testing/harness/replication.ts';
 import { type ApiResponse, type Ask, ask, sameResponse, statusesOf } from '../http.ts';
 import { addSlowTriggers, slowRow } from '../slow-triggers.ts';
 

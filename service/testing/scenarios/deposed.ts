@@ -4,9 +4,9 @@ import { type AddressInfo, type Socket, connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PATH } from '../../../common/names.ts';
-import { promote } from '../../../harness/testing/service/promote.ts';
-import { post, primary, stack, webs } from '../../../harness/testing/service/shared-stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
+import { promote } from '../../../testing/fixtures/service/promote.ts';
+import { post, primary, stack, webs } from '../../../testing/fixtures/service/shared-stack.ts';
 import { ask } from '../http.ts';
 
 const LIMIT = { timeout: 120_000 };

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { API_PATH as PATH } from '../../../common/names.ts';
-import { value } from '../../../harness/replication.ts';
 import {
   count,
   post,
   primary,
   stack,
   webs,
-} from '../../../harness/testing/service/shared-stack.ts';
+} from '../../../testing/fixtures/service/shared-stack.ts';
+import { value } from '../../../testing/harness/replication.ts';
 import { type ApiResponse, type Ask, ask, sameResponse, statusesOf } from '../http.ts';
 
 const LIMIT = { timeout: 60_000 };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { webs } from '../../../harness/testing/service/shared-stack.ts';
+import { webs } from '../../../testing/fixtures/service/shared-stack.ts';
 import { resource } from '../../property/fields-and-order.ts';
 import { ask } from '../http.ts';
 

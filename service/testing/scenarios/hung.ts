@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { untilCommitHangs } from '../../../harness/replication.ts';
 import {
   count,
   onReplicas,
@@ -9,7 +8,8 @@ import {
   post,
   stack,
   webs,
-} from '../../../harness/testing/service/shared-stack.ts';
+} from '../../../testing/fixtures/service/shared-stack.ts';
+import { untilCommitHangs } from '../../../testing/harness/replication.ts';
 import { type ApiResponse, almostOver } from '../http.ts';
 import { startLoad } from '../load.ts';
 

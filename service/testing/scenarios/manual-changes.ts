@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { API_PATH, DATABASE } from '../../../common/names.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import {
   post,
   primary,
@@ -8,8 +9,7 @@ import {
   webs,
   create,
   delayReplicas,
-} from '../../../harness/testing/service/shared-stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
+} from '../../../testing/fixtures/service/shared-stack.ts';
 import { ask, cookieOf } from '../http.ts';
 
 // Cache invalidation after changes that are possible only with direct SQL, not through the API.

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { API_PATH } from '../../../common/names.ts';
-import { value } from '../../../harness/replication.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import {
   primary,
   stack,
   webs,
   create,
   metric,
-} from '../../../harness/testing/service/shared-stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
+} from '../../../testing/fixtures/service/shared-stack.ts';
+import { value } from '../../../testing/harness/replication.ts';
 import { ask, cookieOf } from '../http.ts';
 
 // Tests that the cache is bypassed for tables that can change without an entry in the change feed.

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { API_PATH as PATH } from '../../../common/names.ts';
-import { count, stack, webs } from '../../../harness/testing/service/shared-stack.ts';
+import { count, stack, webs } from '../../../testing/fixtures/service/shared-stack.ts';
 import { type ApiResponse, type Ask, ask, statusesOf } from '../http.ts';
 
 const LIMIT = { timeout: 60_000 };

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
-import { startCli, stdoutOf } from '../../../harness/cli.ts';
-import { value } from '../../../harness/replication.ts';
-import { primary, stack } from '../../../harness/testing/service/shared-stack.ts';
+import { startCli, stdoutOf } from '../../../drills/harness/cli.ts';
+import { primary, stack } from '../../../testing/fixtures/service/shared-stack.ts';
+import { value } from '../../../testing/harness/replication.ts';
 import type { MadePage, Select } from '../../cache/pages.ts';
 import { fillList } from '../../property/sql.ts';
 import { Cursors, type PageRequest, readListQuery } from '../../resource/parameters.ts';

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { temporaryDirectory } from '../../../harness/directory.ts';
-import { value } from '../../../harness/replication.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import {
   only,
   primaries,
@@ -15,9 +14,10 @@ import {
   third,
   useThreeShards,
   variablesOf,
-} from '../../../harness/testing/service/shards.ts';
-import { SOURCE, type TestWeb, runService } from '../../../harness/testing/service/stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
+} from '../../../testing/fixtures/service/shards.ts';
+import { SOURCE, type TestWeb, runService } from '../../../testing/fixtures/service/stack.ts';
+import { temporaryDirectory } from '../../../testing/harness/directory.ts';
+import { value } from '../../../testing/harness/replication.ts';
 import { type ApiResponse, ask, cookieOf } from '../http.ts';
 
 // Tests a resource with `shard` in its definition, using a modified copy of the service.

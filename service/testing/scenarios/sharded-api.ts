@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { API_PATH } from '../../../common/names.ts';
 import { randomFrom } from '../../../common/values/random.ts';
-import { value } from '../../../harness/replication.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import {
   only,
   primaries,
@@ -14,8 +14,8 @@ import {
   startWeb,
   third,
   useThreeShards,
-} from '../../../harness/testing/service/shards.ts';
-import { waitFor } from '../../../harness/wait.ts';
+} from '../../../testing/fixtures/service/shards.ts';
+import { value } from '../../../testing/harness/replication.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { Cursors } from '../../resource/parameters.ts';
 import { fillMergedList } from '../../shards/list.ts';

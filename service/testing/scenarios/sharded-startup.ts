@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test, suite } from 'node:test';
 import { membersText } from '../../../common/mysql/members.ts';
 import { API_PATH } from '../../../common/names.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
 import {
   second,
   single,
@@ -9,8 +10,7 @@ import {
   startWeb,
   third,
   useThreeShards,
-} from '../../../harness/testing/service/shards.ts';
-import { waitFor } from '../../../harness/wait.ts';
+} from '../../../testing/fixtures/service/shards.ts';
 import { idRange } from '../../shards/map.ts';
 import { ask } from '../http.ts';
 

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { Agent } from 'node:http';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Ended } from '../../../harness/cli.ts';
-import { operator, post, stack, webs } from '../../../harness/testing/service/shared-stack.ts';
-import { type TestWeb, runService } from '../../../harness/testing/service/stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import type { Ended } from '../../../drills/harness/cli.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
+import { operator, post, stack, webs } from '../../../testing/fixtures/service/shared-stack.ts';
+import { type TestWeb, runService } from '../../../testing/fixtures/service/stack.ts';
 import { ask, hangUp } from '../http.ts';
 import { startLoad } from '../load.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Redis } from 'ioredis';
-import { onReplicas, post, stack } from '../../../harness/testing/service/shared-stack.ts';
-import { waitFor } from '../../../harness/wait.ts';
+import { waitFor } from '../../../drills/harness/wait.ts';
+import { onReplicas, post, stack } from '../../../testing/fixtures/service/shared-stack.ts';
 import { ask } from '../http.ts';
 
 test(

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Launch } from '../../../proof/drills/gateway/child.ts';
+import type { Launch } from '../../../drills/gateway/child.ts';
 import {
   GO,
   installed,
@@ -9,7 +9,7 @@ import {
   PYTHON,
   pythonPackages,
   type Toolchain,
-} from '../../../proof/drills/gateway/toolchains.ts';
+} from '../../../drills/gateway/toolchains.ts';
 import { commandOf, outputOf, sourceOf } from '../application.ts';
 import { buildJava } from '../java.ts';
 import type { Context, Row } from '../row.ts';

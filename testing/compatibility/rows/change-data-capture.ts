@@ -6,15 +6,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createPool } from 'mysql2/promise';
 import { programPath } from '../../../common/paths.ts';
 import { run } from '../../../common/system/run.ts';
-import { Child, type Launch } from '../../../proof/drills/gateway/child.ts';
-import { variablesOf, type Account } from '../../../proof/drills/gateway/database.ts';
+import { Child, type Launch } from '../../../drills/gateway/child.ts';
+import { variablesOf, type Account } from '../../../drills/gateway/database.ts';
 import {
   installed,
   JDK,
   MAVEN,
   PYTHON,
   pythonPackages,
-} from '../../../proof/drills/gateway/toolchains.ts';
+} from '../../../drills/gateway/toolchains.ts';
 import type { Client, Database, Row, Totals, Workload } from '../row.ts';
 
 const PACKAGES = ['mysql-replication==1.0.17', 'PyMySQL==1.1.2', 'cryptography==46.0.7'];

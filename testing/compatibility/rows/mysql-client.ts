@@ -1,5 +1,5 @@
 import { argvOf } from '../../../common/system/run.ts';
-import { testPrograms } from '../../../harness/servers.ts';
+import { testPrograms } from '../../harness/servers.ts';
 import { outputOf } from '../application.ts';
 import type { Row } from '../row.ts';
 import { loginOptions } from './tools.ts';

@@ -1,4 +1,4 @@
-import type { Account } from '../../../proof/drills/gateway/database.ts';
+import type { Account } from '../../../drills/gateway/database.ts';
 import type { Database, Holdfast } from '../row.ts';
 
 export const ORDERS = 10_000;

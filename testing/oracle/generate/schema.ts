@@ -1,4 +1,4 @@
-import type { Random } from '../../../proof/random.ts';
+import type { Random } from '../../../drills/random.ts';
 import { IDS } from '../script.ts';
 
 /** Table names that challenge a SQL parser: keywords, and names that need quoting. */

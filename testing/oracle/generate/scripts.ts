@@ -1,4 +1,4 @@
-import type { Random } from '../../../proof/random.ts';
+import type { Random } from '../../../drills/random.ts';
 import { CAPABILITY_NAMES } from '../client/login.ts';
 import { query, RETRIES, type Script, type Step } from '../script.ts';
 import { seedRows, type Schema } from './schema.ts';

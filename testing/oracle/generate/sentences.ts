@@ -1,4 +1,4 @@
-import type { Random } from '../../../proof/random.ts';
+import type { Random } from '../../../drills/random.ts';
 import { IDS, query, type Step } from '../script.ts';
 import { GRAMMAR } from './grammar.ts';
 import type { Schema } from './schema.ts';

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Connection } from 'mysql2/promise';
-import { primaryOf } from '../../../harness/cluster.ts';
-import type { GatewayBed } from '../../../harness/gateway.ts';
-import type { TestMember } from '../../../harness/servers.ts';
+import { primaryOf } from '../../harness/cluster.ts';
+import type { GatewayBed } from '../../harness/gateway.ts';
+import type { TestMember } from '../../harness/servers.ts';
 import { select } from './databases.ts';
 
 /**
@@ -17,7 +17,7 @@ const CAPACITY = `SET GLOBAL max_connections = 2000, GLOBAL table_open_cache = 4
 const ROOT_CONNECTIONS = 8;
 
 /** The path of the gateway harness in this version, then in earlier releases. */
-const HARNESS_PATHS = ['harness/gateway.ts', 'proof/harness/gateway.ts', 'gateway/testing/bed.ts'];
+const HARNESS_PATHS = ['testing/harness/gateway.ts', 'harness/gateway.ts'];
 
 /** Imports the gateway test harness from the holdfast source tree at `checkout`. */
 export async function loadHarness(checkout: string): Promise<typeof GatewayBed> {

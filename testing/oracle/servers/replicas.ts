@@ -1,4 +1,4 @@
-import type { GatewayBed } from '../../../harness/gateway.ts';
+import type { GatewayBed } from '../../harness/gateway.ts';
 import { asRoot, settle } from './cluster.ts';
 import { readTables } from './databases.ts';
 

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { startPlainServer, type PlainServer } from '../../../harness/stock-server.ts';
+import { startPlainServer, type PlainServer } from '../../harness/stock-server.ts';
 import { Client } from '../client/client.ts';
 import type { Response } from '../client/response.ts';
 import type { Script } from '../script.ts';

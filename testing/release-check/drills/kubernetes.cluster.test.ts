@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, type TestContext } from 'node:test';
-import { Kubectl } from '../../../proof/drills/kubernetes/kubectl.ts';
-import { CLUSTER_SCENARIOS } from '../../../proof/drills/kubernetes/scenarios.ts';
-import { verdictsOf, type Outcome } from '../../../proof/drills/results.ts';
+import { Kubectl } from '../../../drills/kubernetes/kubectl.ts';
+import { CLUSTER_SCENARIOS } from '../../../drills/kubernetes/scenarios.ts';
+import { verdictsOf, type Outcome } from '../../../drills/results.ts';
 import {
   drill,
   drillOutput,

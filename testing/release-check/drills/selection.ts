@@ -1,7 +1,7 @@
-import type { Named } from '../../../proof/command.ts';
-import { RECEIVED_SCENARIOS } from '../../../proof/drills/received.ts';
-import type { Scenario } from '../../../proof/drills/scenario.ts';
-import { SCENARIOS } from '../../../proof/drills/scenarios.ts';
+import type { Named } from '../../../drills/command.ts';
+import { RECEIVED_SCENARIOS } from '../../../drills/received.ts';
+import type { Scenario } from '../../../drills/scenario.ts';
+import { SCENARIOS } from '../../../drills/scenarios.ts';
 import type { Level } from '../levels.ts';
 
 /*

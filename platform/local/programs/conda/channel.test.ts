@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { zstdCompressSync } from 'node:zlib';
 import { zipSync } from 'fflate';
-import { temporaryDirectory } from '../../../../harness/directory.ts';
+import { temporaryDirectory } from '../../../../testing/harness/directory.ts';
 import { fetchProducts } from '../fetch.ts';
 import { Channel, configuredMirror } from './channel.ts';
 import { pinOf } from './pin.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../../../harness/directory.ts';
-import { CONDA_FORGE, fetchedProgram } from '../../../../servers/programs/fetched.ts';
-import { NAMES } from '../../../../servers/programs/installed.ts';
-import { askVersion } from '../../../../servers/programs/version.ts';
+import { CONDA_FORGE, fetchedProgram } from '../../../../common/servers/programs/fetched.ts';
+import { NAMES } from '../../../../common/servers/programs/installed.ts';
+import { askVersion } from '../../../../common/servers/programs/version.ts';
+import { temporaryDirectory } from '../../../../testing/harness/directory.ts';
 import { Channel } from './channel.ts';
 import { pinOf } from './pin.ts';
 

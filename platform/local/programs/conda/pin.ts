@@ -1,4 +1,4 @@
-import { compareVersions, type Product } from '../../../../servers/programs/version.ts';
+import { compareVersions, type Product } from '../../../../common/servers/programs/version.ts';
 import { LINUX_64 } from './lock.ts';
 
 export interface PinnedPackage {

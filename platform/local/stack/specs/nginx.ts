@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { keptAlive } from '../../../../common/health/self-test.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
+import { CUT_OFF, REFUSES_WRITES, testNginx } from '../../../../common/servers/nginx/health.ts';
+import type { NginxSettings } from '../../../../common/servers/nginx/settings.ts';
 import { signalProcess } from '../../../../common/system/processes.ts';
-import { CUT_OFF, REFUSES_WRITES, testNginx } from '../../../../servers/nginx/health.ts';
-import type { NginxSettings } from '../../../../servers/nginx/settings.ts';
 import { certificateDirectory } from '../../edge.ts';
 import { portsOfWeb } from '../../links/addresses.ts';
 import {

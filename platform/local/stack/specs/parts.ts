@@ -1,4 +1,4 @@
-import type { MysqlPrograms } from '../../../../servers/programs/installed.ts';
+import type { MysqlPrograms } from '../../../../common/servers/programs/installed.ts';
 import type { Programs } from '../../programs/programs.ts';
 import type { Patience } from '../../supervisor/spec.ts';
 import type { UpgradeRecord } from '../../upgrade/record.ts';

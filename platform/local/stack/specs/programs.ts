@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { builtInPaths } from '../../../../backup/built-in.ts';
+import { gatewayPort } from '../../../../common/config/sections/gateway.ts';
+import { shardBasePort } from '../../../../common/config/sections/shards.ts';
 import {
   passwordVariable,
   SETTINGS_VARIABLE,
@@ -11,15 +12,14 @@ import { keptAlive, requestSelfTest, signedVerdict } from '../../../../common/he
 import { endpointsText, membersText } from '../../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
 import { CACHE_DIR, programPath, WORK_DIR } from '../../../../common/paths.ts';
-import { gatewayPort } from '../../../../config/sections/gateway.ts';
-import { shardBasePort } from '../../../../config/sections/shards.ts';
-import { memberDirectory } from '../../../../servers/mysql/files.ts';
-import { servedFile } from '../../../../servers/nginx/certificate-store.ts';
-import { MYSQL_PROGRAMS } from '../../../../servers/programs/installed.ts';
+import { memberDirectory } from '../../../../common/servers/mysql/files.ts';
+import { servedFile } from '../../../../common/servers/nginx/certificate-store.ts';
+import { MYSQL_PROGRAMS } from '../../../../common/servers/programs/installed.ts';
 import {
   SYNC_PROXY_NODE_OPTIONS,
   SYNC_PROXY_PROGRAM,
-} from '../../../../servers/sync-proxy/launch.ts';
+} from '../../../../common/servers/sync-proxy/launch.ts';
+import { builtInPaths } from '../../../../data/backup/built-in.ts';
 import { withRestic } from '../../backup/restic.ts';
 import { settingsFileIn } from '../../backup/settings-file.ts';
 import { accessVariables, certificateDirectory } from '../../edge.ts';
@@ -209,7 +209,7 @@ export function backupSpec(parts: StackDependencies): ProcessSpec {
     name: 'backup',
     kind: 'backup',
     port,
-    file: 'backup/main.ts',
+    file: 'data/backup/main.ts',
     env,
     nodeOptions: SMALL,
     // Leaves the backup process time to upload its last binary log events.
@@ -359,6 +359,6 @@ export function setupLaunches(parts: StackDependencies): Readonly<Record<string,
     ...(gatewayAddress(settings) && {
       "installing the gateway's procedures": gatewayInstallLaunch(parts, 0),
     }),
-    'loading the time zones': migrationLaunch('servers/mysql/time-zones-process.ts', parts),
+    'loading the time zones': migrationLaunch('common/servers/mysql/time-zones-process.ts', parts),
   };
 }

@@ -1,6 +1,6 @@
 import { type Endpoint } from '../../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
-import { redisProblem, sentinelProblem } from '../../../../servers/redis/self-test.ts';
+import { redisProblem, sentinelProblem } from '../../../../common/servers/redis/self-test.ts';
 import { currentMaster } from '../../redis/ask.ts';
 import { correctRole, redisSelfTest, type RedisTest } from '../../redis/health.ts';
 import { prepareRedis, prepareSentinel } from '../../redis/start.ts';

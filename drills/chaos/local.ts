@@ -1,0 +1,85 @@
+import { Problem } from '../../common/errors/problem.ts';
+import { missingForPreload } from '../harness/preload.ts';
+import type { ChaosOptions } from '../options.ts';
+import type { Stage } from '../scenario.ts';
+import { OwnStages, type Common } from '../stages.ts';
+import { runChaos, type Chaos, type ChaosPlan, type Round, type RoundResult } from './chaos.ts';
+import { Comparison } from './comparison.ts';
+import { hostsOf } from './hosts.ts';
+import { inject } from './inject.ts';
+import { kindsFor } from './kinds.ts';
+import { Network } from './network.ts';
+import { GATEWAYS } from './parts.ts';
+import { Pool } from './pool.ts';
+import { playRound } from './round.ts';
+import { SqlChecks, STALE_READ_MS } from './sql-checks.ts';
+
+/** Starts a temporary stack, and runs chaos on it with SQL clients and generated faults. */
+export async function runLocalChaos(
+  plan: Omit<ChaosPlan<Stage>, 'kinds'>,
+  options: ChaosOptions,
+  common: Common,
+): Promise<Chaos> {
+  const { sqlOnly = false, production = false } = options;
+  const [forCuts, forDisks] = [Network.missingPrerequisite(), missingForPreload()];
+  const skipped = [
+    ...(forCuts === undefined ? [] : [`generated network cuts, which require ${forCuts}`]),
+    ...(forDisks === undefined ? [] : [`disk faults, which require ${forDisks}`]),
+  ];
+  for (const text of skipped) common.note(`Skipped: ${text}.`);
+  const settings = {
+    HOLDFAST_DATABASE_ONLY: String(sqlOnly),
+    HOLDFAST_GATEWAY_REPLICAS: String(GATEWAYS.length),
+    HOLDFAST_GATEWAY_STALE_READ_SECONDS: String(STALE_READ_MS / 1000),
+  };
+  const stages = new OwnStages(common, {
+    production,
+    hasDiskFaults: forDisks === undefined,
+    settings,
+  });
+  try {
+    const stage = await stages.stageFor({
+      name: 'chaos',
+      needs: sqlOnly ? 'its own stack' : 'links',
+    });
+    checkPreloaded(stage);
+    using network = forCuts === undefined ? new Network(hostsOf(stage)) : null;
+    await using pool = production ? await Pool.open(stage) : null;
+    await using sql = await SqlChecks.start(stage, { ...options, healMs: plan.healMs });
+    let unused = 0;
+    const injectors = {
+      onUnusedRule: () => void (unused += 1),
+      network,
+      diskFaults: stage.own?.diskFaults ?? null,
+      untilWriting: sql.untilWriting,
+    };
+    const abilities = { cuts: network !== null, diskFaults: injectors.diskFaults !== null };
+    const kinds = kindsFor(sqlOnly, abilities, (fault) => inject(fault, injectors));
+    const comparison = new Comparison(stage.stack.dataDir);
+    const play = (round: Round<Stage>): Promise<RoundResult> =>
+      playRound(round, { stage, sql, comparison, pool, options, healMs: plan.healMs });
+    const chaos = await runChaos({ ...plan, kinds, play }, stage);
+    if (unused > 0) chaos.totals.faults['unused disk fault'] = unused;
+    const complaints = [
+      ...chaos.complaints,
+      ...(stage.signal.aborted ? [] : await comparison.verify(stage)),
+    ];
+    const { rounds, passedRounds } = chaos.totals;
+    // An interruption alone is no reason to keep the stack's data.
+    const isClean = stage.signal.aborted ? passedRounds === rounds : complaints.length === 0;
+    stages.went(isClean ? 'well' : 'badly');
+    return { ...chaos, complaints, skipped };
+  } finally {
+    await stages.end();
+  }
+}
+
+function checkPreloaded(stage: Stage): void {
+  const faults = stage.own?.diskFaults;
+  for (const { name, pid } of hostsOf(stage).running()) {
+    if (/^(mysql|sync)-/.test(name) && faults?.appliesTo(pid) === false)
+      throw new Problem(
+        `${name} has not loaded ${faults.library}. Set TMPDIR to a path without spaces or colons, on a file system without noexec.`,
+      );
+  }
+}

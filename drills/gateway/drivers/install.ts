@@ -1,0 +1,83 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { CACHE_DIR, programPath } from '../../../common/paths.ts';
+import { argvOf } from '../../../common/system/run.ts';
+import { findMysql } from '../../../platform/local/programs/programs.ts';
+import type { Stage } from '../../scenario.ts';
+import { variablesOf, type Account } from '../database.ts';
+import {
+  GO,
+  installed,
+  JDK,
+  MAVEN,
+  PYTHON,
+  pythonPackages,
+  requireToolchains,
+} from '../toolchains.ts';
+import { asFields, asSql, type Driver } from './session.ts';
+
+const PYMYSQL = ['PyMySQL==1.1.2', 'cryptography==46.0.7'];
+const GO_DRIVER = 'github.com/go-sql-driver/mysql@v1.9.3';
+const CONNECTOR_J = 'com.mysql:mysql-connector-j:9.4.0';
+const MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy';
+
+export const DRIVER_TOOLCHAINS = [PYTHON, GO, JDK, MAVEN];
+
+const source = (name: string): string => programPath(`drills/gateway/drivers/${name}`);
+
+async function mysqlCli({ signal }: Stage): Promise<Driver> {
+  const { mysql } = await findMysql({ cacheDir: CACHE_DIR, report: () => undefined, signal });
+  const launch = ({ host, port, user, password, database }: Account) => ({
+    argv: argvOf(mysql, [
+      '--no-defaults',
+      '--batch',
+      '--unbuffered',
+      '--skip-column-names',
+      '--skip-reconnect',
+      '--get-server-public-key',
+      `--host=${host}`,
+      `--port=${port}`,
+      `--user=${user}`,
+      `--database=${database}`,
+    ]),
+    env: { ...mysql.env, MYSQL_PWD: password },
+  });
+  return { name: 'mysql CLI', launch, encode: asSql };
+}
+
+const program = (name: string, argv: readonly string[], env = {}): Driver => ({
+  name,
+  launch: (account) => ({ argv, env: { ...env, ...variablesOf(account) } }),
+  encode: asFields,
+});
+
+/** Installs the drivers that the cache lacks. @throws Problem that names each missing toolchain */
+export async function installDrivers(stage: Stage): Promise<readonly Driver[]> {
+  await requireToolchains(DRIVER_TOOLCHAINS);
+  const python = await pythonPackages(stage, PYMYSQL);
+  const go = await installed(stage, {
+    title: GO_DRIVER,
+    commands: [
+      ['cp', source('client.go'), '.'],
+      ['go', 'mod', 'init', 'client'],
+      ['go', 'get', GO_DRIVER],
+      ['go', 'build', '-buildvcs=false', '-o', 'client'],
+    ],
+    inputs: readFileSync(source('client.go'), 'utf8'),
+  });
+  const java = await installed(stage, {
+    title: CONNECTOR_J,
+    commands: [
+      ['mvn', '--batch-mode', MAVEN_COPY, `-Dartifact=${CONNECTOR_J}`, '-DoutputDirectory=.'],
+      ['javac', '--release', '17', '-d', '.', source('Client.java')],
+    ],
+    inputs: readFileSync(source('Client.java'), 'utf8'),
+  });
+  return [
+    await mysqlCli(stage),
+    program('mysql2', [process.execPath, source('mysql2-process.ts')]),
+    program('PyMySQL', ['python3', source('client.py')], python),
+    program('Go', [join(go, 'client')]),
+    program('Connector/J', ['java', '-cp', `${java}:${join(java, '*')}`, 'Client']),
+  ];
+}

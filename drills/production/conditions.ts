@@ -1,0 +1,50 @@
+import { spawnSync } from 'node:child_process';
+import { Problem } from '../../common/errors/problem.ts';
+import { proxiesOf } from '../faults/sync-proxies.ts';
+import { gatewayOf } from '../fleet/local.ts';
+import type { Stage } from '../scenario.ts';
+import { primaryOf, withSql } from '../stack/table.ts';
+import type { Latency } from './latency.ts';
+import { createLargeSchema } from './schema.ts';
+
+/** The description of `--production` that reports print. */
+export const CONDITIONS =
+  'Production conditions: 1,000 connections with TLS, 2,000 tables, 2 ms more for a sync, 1 ms more for a round trip between members, and page reads of 1 ms, at most 3,000 a second.';
+
+const APPLIED_MS = 600_000;
+
+/** @throws Problem when this machine cannot emulate production conditions */
+export function checkPrerequisites(): void {
+  if (process.platform !== 'linux')
+    throw new Problem(
+      '--production requires Linux, because it preloads a library. Use a Linux machine, or omit --production.',
+    );
+  if (spawnSync('cc', ['--version']).error)
+    throw new Problem(
+      '--production requires a C compiler (cc) on PATH. Install one, for example with apt install gcc libc6-dev.',
+      { code: 'PROGRAM_MISSING' },
+    );
+}
+
+/**
+ * Creates the large schema on a new stack. Latency is enabled last, so that the setup stays fast.
+ */
+export async function applyConditions(
+  stage: Pick<Stage, 'stack' | 'signal' | 'note'>,
+  latency: Latency,
+): Promise<void> {
+  const { stack, signal, note } = stage;
+  await gatewayOf(stack);
+  const proxies = await proxiesOf(stage, stack.memberNames);
+  for (const name of [...stack.memberNames, ...proxies.map((proxy) => proxy.name)]) {
+    const running = await stack.process(name);
+    if (running === null || !latency.appliesTo(running.pid))
+      throw new Problem(
+        `${name} has not loaded ${latency.library}. Set TMPDIR to a path without spaces or colons, on a file system without noexec.`,
+      );
+  }
+  await withSql(stack, await primaryOf(stack, signal), (sql) => createLargeSchema(sql, stage));
+  note('Waiting for the replicas to create the tables …');
+  await stack.waitForHealth(APPLIED_MS, signal);
+  latency.set({ syncMs: 2, roundTripMs: 1, readMs: 1 });
+}

@@ -1,6 +1,0 @@
-import { plantMutant } from '../../simulation/mutate.ts';
-import { GUARDS } from './guards.ts';
-
-/* Preload this file with `NODE_OPTIONS=--import=…` to remove the guard that REMOVED_GUARD names. */
-
-plantMutant(GUARDS[process.env['REMOVED_GUARD'] ?? ''] ?? []);

@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { startCli } from '../../drills/harness/cli.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
+
+/** Returns the command lines that contain `directory`. Returns none on systems without /proc. */
+function processesIn(directory: string): readonly string[] {
+  const pids = existsSync('/proc') ? readdirSync('/proc').filter((name) => /^\d+$/.test(name)) : [];
+  return pids.flatMap((pid) => {
+    try {
+      const line = readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ');
+      return line.includes(directory) ? [line] : [];
+    } catch {
+      return [];
+    }
+  });
+}
+
+test(
+  'Ctrl-C during holdfast bench stops all processes that the benchmark started, and prints the results of the completed cases',
+  {
+    timeout: 150_000,
+  },
+  async (t) => {
+    // A separate TMPDIR makes leftover files and processes easy to find.
+    const temporary = temporaryDirectory('bench-test-');
+    const { child, ended } = startCli(
+      ['bench', 'page-cached', 'page-redis', '--pairs', '1', '--seconds', '1'],
+      { TMPDIR: temporary },
+    );
+    t.after(() => child.kill('SIGTERM'));
+    child.stderr?.on('data', (text: string) => {
+      if (text.includes('2 of 2, page-redis: GET: warming up')) child.kill('SIGINT');
+    });
+    const { code, stdout, stderr } = await ended;
+    assert.equal(code, 1, stderr);
+    assert.match(stderr, /The measurement was interrupted/);
+    const figures = 'GET from the nginx cache: ([\\d,]+) requests/s, p99 [\\d.,]+ ms';
+    const limit = 'static response cached by nginx: [\\d,]+ +([\\d.]+) ';
+    const row = new RegExp(`^page-cached +${figures} +${limit}`, 'm');
+    const [, rate = '', ratio] = row.exec(stdout) ?? [];
+    // `ratio` is the throughput of cached API responses divided by that of a static nginx response.
+    // Require only a tenth of the ratio that the benchmark aims for. Even that low ratio shows that
+    // nginx serves from its cache.
+    assert.ok(Number(rate.replace(',', '')) > 100 && Number(ratio) > 0.09, stdout);
+    assert.doesNotMatch(stdout, /page-redis/);
+    assert.deepEqual([processesIn(temporary), readdirSync(temporary)], [[], []]);
+  },
+);

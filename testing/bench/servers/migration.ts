@@ -1,0 +1,38 @@
+import { addAbortListener } from 'node:events';
+import { startCli, stdoutOf } from '../../../drills/harness/cli.ts';
+import { OwnStack } from '../../../drills/stack/own.ts';
+import type { Stack } from '../../../drills/stack/stack.ts';
+import { type PlainServer, startPlainServer } from '../../harness/stock-server.ts';
+import type { BenchContext } from '../rounds.ts';
+
+const PASSWORD = 'migration';
+/** These options speed up loading data into the source, which is not measured. */
+const SOURCE_OPTIONS = ['--innodb-doublewrite=OFF', '--innodb-redo-log-capacity=1G'];
+
+export interface Setup extends BenchContext {
+  readonly stack: Stack;
+  readonly source: PlainServer;
+}
+
+/** Starts a stock source and a stack, which run until `servers` is disposed of. */
+export async function startSides(
+  context: BenchContext,
+  servers: AsyncDisposableStack,
+): Promise<Setup> {
+  const own = servers.use(await OwnStack.create({ settings: { HOLDFAST_DATABASE_ONLY: 'true' } }));
+  const source = servers.use(await startPlainServer({ options: SOURCE_OPTIONS }));
+  await source.sql(`CREATE USER mover IDENTIFIED BY '${PASSWORD}';
+    GRANT ALL ON *.* TO mover WITH GRANT OPTION`);
+  return { ...context, source, stack: await own.start(context.signal) };
+}
+
+export async function migrate({ stack, signal }: Setup, ...args: readonly string[]): Promise<void> {
+  signal.throwIfAborted();
+  const env = { HOLDFAST_SOURCE_PASSWORD: PASSWORD };
+  const command = startCli(['--data', stack.dataDir, 'migrate', ...args], env);
+  using _ = addAbortListener(signal, () => command.child.kill());
+  await stdoutOf(command);
+}
+
+export const urlOf = ({ source }: Setup, database: string): string =>
+  `mysql://mover@127.0.0.1:${source.port}/${database}`;

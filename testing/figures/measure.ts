@@ -1,0 +1,67 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EXIT } from '../../common/terminal/command.ts';
+import { say, untilInterrupted } from '../../drills/command.ts';
+import { runDrills } from '../../drills/main.ts';
+import type { DrillOptions } from '../../drills/options.ts';
+import { figuresOf } from '../../drills/results.ts';
+import { OwnStack } from '../../drills/stack/own.ts';
+import { measureFootprint } from '../../platform/local/commands/footprint.ts';
+import {
+  circumstancesNow,
+  merged,
+  readFigures,
+  type Circumstances,
+  type StackFigures,
+} from './tables/record.ts';
+import { writeFigures } from './tables/writer.ts';
+
+/** The argument of `holdfast measure` that selects startup time and idle resource usage. */
+const STACK = 'stack';
+/** How long a new stack gets to finish its setup and to slow its polling. */
+const SETTLE_MS = 60_000;
+const REST_MS = 30_000;
+
+/** `holdfast measure`: runs drills and records their results in the documentation. */
+export async function measure(options: DrillOptions, names: readonly string[]): Promise<number> {
+  const circumstances = circumstancesNow();
+  let all = readFigures();
+  if (options.target === 'local' && (names.includes(STACK) || names.includes('all'))) {
+    all = { ...all, stack: { ...circumstances, ...(await measureStack()) } };
+    writeFigures(all);
+  }
+  if (options.target !== 'local' && names.includes(STACK))
+    say('Skipped: stack, which measures only a local installation.');
+  const drills = names.filter((name) => name !== STACK);
+  if (drills.length === 0) return EXIT.ok;
+  const { outcomes, passed } = await runDrills(options, drills);
+  writeFigures(
+    merged(
+      all,
+      figuresOf(outcomes).map((figures) => ({
+        ...circumstances,
+        target: options.target,
+        ...figures,
+      })),
+    ),
+  );
+  return passed ? EXIT.ok : EXIT.failed;
+}
+
+async function measureStack(): Promise<Omit<StackFigures, keyof Circumstances>> {
+  await using own = await OwnStack.create({}, (line) => say(`  | ${line}`));
+  const signal = untilInterrupted('The measurement was interrupted.');
+  const stack = await own.start(signal);
+  say('Waiting a minute for the stack to come to rest …');
+  await sleep(SETTLE_MS, undefined, { signal }).catch(() => signal.throwIfAborted());
+  const { readySeconds, processes, pid } = await stack.status();
+  const groups = processes.flatMap(({ name, kind, pid: group }) =>
+    group === null ? [] : [{ name, kind, pid: group }],
+  );
+  const supervisor = { name: 'supervisor', kind: 'supervisor', pid };
+  const footprints = await measureFootprint([...groups, supervisor], REST_MS);
+  return {
+    startSeconds: readySeconds ?? NaN,
+    mebibytes: footprints.reduce((sum, { pssBytes }) => sum + pssBytes, 0) / 2 ** 20,
+    cpu: footprints.reduce((sum, { cpu }) => sum + cpu, 0),
+  };
+}

@@ -1,0 +1,55 @@
+import { Random } from '../../../drills/random.ts';
+import { SafetyChecks } from '../checks.ts';
+import type { ModelMember, About, World } from '../model.ts';
+import { SimulatedMember } from '../mysql/member.ts';
+import { Lease } from './lease.ts';
+import { N, Network } from './network.ts';
+import { Timeline } from './timeline.ts';
+
+/**
+ * Receives a simulation log line: its simulated time in ms, its source, its text, and optionally
+ * the member that it concerns.
+ */
+export type Tell = (at: number, who: string, what: string, about?: About) => void;
+
+/** The options of {@link newWorld}. */
+interface Given extends Pick<World, 'initialized' | 'watchStatement'> {
+  readonly seed: number;
+  readonly hasLease: boolean;
+  readonly tell?: Tell | undefined;
+  readonly ChecksOf?: typeof SafetyChecks;
+}
+
+/** Creates a simulated world whose members have not started yet. */
+export function newWorld({
+  seed,
+  hasLease,
+  tell,
+  ChecksOf = SafetyChecks,
+  initialized,
+  watchStatement,
+}: Given): World {
+  const timeline = new Timeline();
+  const random = new Random(seed, 2);
+  const members: ModelMember[] = [];
+  const addresses = Array.from({ length: N }, (_, index) => ({
+    name: `mysql-${index}`,
+    host: `mysql-${index}.test`,
+    port: 3306,
+    adminPort: 33062,
+  }));
+  const world: World = {
+    timeline,
+    random,
+    members,
+    addresses,
+    initialized,
+    watchStatement,
+    lease: new Lease(hasLease),
+    network: new Network(timeline, random),
+    checks: new ChecksOf({ timeline, members, addresses }),
+    history: tell && { note: (who, what, about) => tell(timeline.now, who, what, about) },
+  };
+  for (let index = 0; index < N; index += 1) members.push(new SimulatedMember(world, index));
+  return world;
+}
