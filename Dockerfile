@@ -66,7 +66,7 @@ RUN warm() { timeout -s KILL 60 "$@"; }; \
   warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 run.ts maintenance 2>/dev/null; \
   warm node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=192 run.ts controller 2>/dev/null; \
   node --max-semi-space-size=1 --optimize-for-size --max-old-space-size=96 -e "require('@kubernetes/client-node')" \
-  && node --max-semi-space-size=4 --max-old-space-size=144 -e "require('@kubernetes/client-node'); import('./operator/kubernetes/host.ts')" \
+  && node --max-semi-space-size=4 --max-old-space-size=144 -e "require('@kubernetes/client-node'); import('./operator/kubernetes/platform.ts')" \
   && KUBECONFIG=/dev/null timeout -s KILL 60 holdfast status 2>&1 | grep 'No Kubernetes cluster is configured'
 # Without npm or a shell in between, so that SIGTERM reaches Node.
 CMD ["node", "run.ts", "service"]

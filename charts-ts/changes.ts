@@ -3,7 +3,7 @@ import { ConfigError } from '../common/config/environment.ts';
 import { mebibytes } from '../common/config/quantity.ts';
 import type { Settings } from '../common/config/settings.ts';
 import { WORKLOADS } from '../common/deployment/kubernetes.ts';
-import { shardNamespace } from '../common/deployment/shards.ts';
+import { shardNamespace } from '../common/deployment/shard-names.ts';
 import type { Manifest } from './objects.ts';
 import { manifestsOf } from './synth.ts';
 

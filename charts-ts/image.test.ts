@@ -50,7 +50,7 @@ test('the image omits the packages that only a local stack loads', () => {
 
 const ENTRIES = [
   ...Object.values(PROGRAMS),
-  'platform/kubernetes/follower-process.ts',
+  'platform/kubernetes/data/follower-process.ts',
   'cli/in-pod.ts',
   ...['backup', 'events', 'operate', 'passwords', 'sessions', 'upgrade-mysql'].map(
     (name) => `cli/operations/${name}.ts`,

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { settingsFrom } from '../common/config/settings.ts';
 import { INSTALL_CLASSIC_HASHING } from '../common/servers/mysql/classic-hashing.ts';
-import { defaultZoneStatements } from '../common/servers/mysql/default-time-zone.ts';
+import { defaultZoneStatements } from '../common/servers/mysql/time-zones/default-time-zone.ts';
 import { mysqlFiles } from './components/mysql.ts';
 
 test("a pod's shell passes the statements of the init file unchanged", () => {

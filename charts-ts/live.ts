@@ -1,7 +1,7 @@
 import { ConfigError } from '../common/config/environment.ts';
 import type { Settings } from '../common/config/settings.ts';
 import { APP, LABELS } from '../common/deployment/kubernetes.ts';
-import { shardNamespace } from '../common/deployment/shards.ts';
+import { shardNamespace } from '../common/deployment/shard-names.ts';
 import { Kube } from '../common/kubernetes-client/client.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { V1ConfigMap, V1Container, V1PodSpec, V1VolumeMount } from '@kubernetes/client-node';
 import type { Settings } from '../common/config/settings.ts';
 import { PORTS, SYNC_PROXY, podNames } from '../common/deployment/kubernetes.ts';
-import { SHARDS_VARIABLE } from '../common/deployment/shards.ts';
+import { SHARDS_VARIABLE } from '../common/deployment/shard-names.ts';
 import type { Plain } from './components/access.ts';
 import { metaOf, podService, servicePort, type Manifest } from './objects.ts';
 import { domainOf, scratch, script } from './pods.ts';

@@ -4,7 +4,7 @@ import type { Construct } from 'constructs';
 import type { Settings } from '../common/config/settings.ts';
 import { NEVER_DELETED, NEVER_SUBSTITUTED } from '../common/deployment/gitops.ts';
 import { APP, LABELS } from '../common/deployment/kubernetes.ts';
-import { SHARD_OF_LABEL, furtherShards } from '../common/deployment/shards.ts';
+import { SHARD_OF_LABEL, furtherShards } from '../common/deployment/shard-names.ts';
 import { backup } from './components/backup.ts';
 import { edge, edgeFiles } from './components/edge.ts';
 import { gateway } from './components/gateway.ts';
@@ -14,7 +14,7 @@ import { mysql, mysqlFiles } from './components/mysql.ts';
 import { operator, OPERATOR_RULES } from './components/operator.ts';
 import { redis, redisFiles } from './components/redis.ts';
 import { secretCopies } from './components/secret-copies.ts';
-import { shardAccess } from './components/shards.ts';
+import { shardAccess } from './components/shard-access.ts';
 import { virtualIp } from './components/virtual-ip.ts';
 import { web } from './components/web.ts';
 import { connectionsInUse, isForApi } from './database-only.ts';
@@ -24,7 +24,7 @@ import { configMap, withPodMetadata, type Manifest } from './objects.ts';
 import { account } from './rbac.ts';
 import { recordedSettings } from './recorded-settings.ts';
 import { priorityOf } from './scheduling.ts';
-import { gatewayVariables, shardSettings } from './shards.ts';
+import { gatewayVariables, shardSettings } from './shard-settings.ts';
 
 /**
  * The possible names of the first manifest file. `holdfast synth` uses them to recognize a

@@ -7,7 +7,7 @@
 import { DEFAULT_NAMESPACE } from '../common/deployment/kubernetes.ts';
 import { forPlugin } from '../common/errors/hints.ts';
 import { rewordOutput } from '../common/terminal/command.ts';
-import { dispenseWithKubectl } from '../platform/kubernetes/attach.ts';
+import { dispenseWithKubectl } from '../platform/kubernetes/access/attach.ts';
 import { podProgram } from './pod-program.ts';
 import { run } from './program.ts';
 

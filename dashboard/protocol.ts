@@ -1,7 +1,7 @@
 /**
  * The protocol between the dashboard's server and the browser. The browser renders a stream of
  * events (`DashboardEvent`) and sends commands (`Order`). Free text is optional everywhere, because a
- * viewer without the key gets only the fields that `server/public.ts` lists.
+ * viewer without the key gets only the fields that `server/access/public.ts` lists.
  */
 
 /** How well something works, according to the status. */

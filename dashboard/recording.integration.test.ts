@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { DashboardEvent } from './protocol.ts';
+import { serveDashboard } from './server/http/server.ts';
 import { replayed } from './server/recording.ts';
-import { serveDashboard } from './server/server.ts';
 import { viewOf } from './server/view.ts';
 import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
 import { everythingFor } from './testing/canary.ts';

@@ -1,7 +1,7 @@
 /*
  * `holdfast drill` and `holdfast chaos` inject faults into a stack under load, and check that it
  * recovers in time without losing or duplicating writes. scenarios.ts lists the local drills,
- * stages.ts provides their stacks, run.ts runs one drill, and judge.ts checks its results.
+ * stages.ts provides their stacks, run.ts runs one drill, and verdict.ts checks its results.
  *
  * - faults/, chaos/: the local faults, and random sequences of generated faults
  * - stack/: temporary stacks, health checks, and simulated disks and clocks
@@ -15,14 +15,13 @@ import { makeOutDir } from '../common/system/directories.ts';
 import { EXIT, UsageError } from '../common/terminal/command.ts';
 import { stampNow } from '../common/terminal/reports.ts';
 import { sharedNow } from '../dashboard/server/clock.ts';
+import { serveDashboard } from '../dashboard/server/http/server.ts';
 import { Recording } from '../dashboard/server/recording.ts';
-import { serveDashboard } from '../dashboard/server/server.ts';
 import { CLUSTER_LOAD, DRILL_LOAD, slowed } from './api/load/load.ts';
 import { runChaos, type Chaos } from './chaos/chaos.ts';
 import { runLocalChaos } from './chaos/local.ts';
 import { summaryOf } from './chaos/summary.ts';
 import { chosen, list, say, untilInterrupted } from './command.ts';
-import { judgeMedians, slackened, limitsMedian } from './judge.ts';
 import { clusterStages } from './kubernetes/cluster.ts';
 import { CLUSTER_KINDS, CLUSTER_SCENARIOS } from './kubernetes/scenarios.ts';
 import { clusterIn, type ChaosOptions, type DrillOptions } from './options.ts';
@@ -34,6 +33,7 @@ import { newMarker, removeFleetOf, removeRowsOf, runOnce } from './run.ts';
 import { withoutTimeLimits, type Bounds, type DrillContext, type Scenario } from './scenario.ts';
 import { SCENARIOS } from './scenarios.ts';
 import { OwnStages, runningStages, type Common, type Stages } from './stages.ts';
+import { judgeMedians, slackened, limitsMedian } from './verdict.ts';
 
 const localScenarios = ({ durability }: DrillOptions): readonly Scenario[] =>
   durability === 'received' ? RECEIVED_SCENARIOS : SCENARIOS;

@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise';
 import { streamOptions, type TlsPeer } from '../common/mysql-client/connections/encryption.ts';
 import { DATABASE, TABLES, USERS } from '../common/names.ts';
-import { storedIn, type StoredProperty } from './api/history/notes.ts';
+import { storedIn, type StoredProperty } from './api/history/record-requests.ts';
 
 /**
  * Opens a session on a MySQL member. The caller must close it.

@@ -1,12 +1,12 @@
-import type { Platform } from '../dashboard/server/platform.ts';
-import type { EdgeFault } from '../dashboard/server/proof.ts';
+import type { Platform } from '../dashboard/server/platforms/platform.ts';
 import type { Recording } from '../dashboard/server/recording.ts';
 import { WatchedStack } from '../dashboard/server/stack.ts';
-import type { Notes } from './api/history/notes.ts';
+import type { EdgeFault } from '../dashboard/server/test-load.ts';
+import type { Notes } from './api/history/record-requests.ts';
 import { NOTHING_FOUND, type Findings } from './api/live/messages.ts';
 import { Traffic } from './api/live/traffic.ts';
 import type { TimedRequest } from './api/load/requests.ts';
-import type { Verdict } from './judge.ts';
+import type { Verdict } from './verdict.ts';
 
 const TRAFFIC_EVERY_MS = 100;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Verdict } from './judge.ts';
 import { details, isPassed, table, type Outcome } from './results.ts';
+import type { Verdict } from './verdict.ts';
 
 const VERDICT: Verdict = {
   figures: {

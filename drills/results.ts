@@ -1,7 +1,7 @@
 import { durationText } from '../common/terminal/reports.ts';
 import { median } from '../common/values/median.ts';
 import { inColumns } from './command.ts';
-import type { Verdict } from './judge.ts';
+import type { Verdict } from './verdict.ts';
 
 /** The outcome of one run: a verdict, or the reason why the drill could not be completed. */
 export type Outcome = { readonly drill: string; readonly run: number } & (

@@ -3,10 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../common/terminal/reports.ts';
 import { checkHistory } from './api/history/check.ts';
 import { textOf, type Entry } from './api/history/entry.ts';
-import { shownIn, takeNotes, type StoredProperty } from './api/history/notes.ts';
+import { shownIn, takeNotes, type StoredProperty } from './api/history/record-requests.ts';
 import { startLoad, type Load } from './api/load/load.ts';
 import { dropFleetDatabase, FLEET_USER } from './fleet/database.ts';
-import { judge, type Observation, type Verdict } from './judge.ts';
 import { startBackground } from './production/background.ts';
 import { markedRows, removeRows } from './queries.ts';
 import { Recorder } from './recorder.ts';
@@ -14,6 +13,7 @@ import type { Outcome } from './results.ts';
 import type { Calm, Damage, DrillContext, Scenario } from './scenario.ts';
 import { differences, FLEET_DATABASE, primaryOf, withSql } from './stack/table.ts';
 import { Unhealthy } from './stack/under-test.ts';
+import { judge, type Observation, type Verdict } from './verdict.ts';
 
 /**
  * Timeout for the stack to be healthy before the fault. It may be recovering from another drill.

@@ -1,12 +1,12 @@
 import type { Durability } from '../common/mysql/durability.ts';
 import type { CacheLayer } from '../common/names.ts';
-import type { EdgeFault } from '../dashboard/server/proof.ts';
 import type { Recording } from '../dashboard/server/recording.ts';
+import type { EdgeFault } from '../dashboard/server/test-load.ts';
 import type { Entry, Shown } from './api/history/entry.ts';
 import type { LoadOptions } from './api/load/load.ts';
 import type { Requests, TimedRequest } from './api/load/requests.ts';
-import type { OwnStack, StackKind } from './stack/own.ts';
 import type { Stack } from './stack/stack.ts';
+import type { OwnStack, StackKind } from './stack/temporary-stack.ts';
 import type { StackUnderTest } from './stack/under-test.ts';
 
 /** The context that a fault runs in, on any platform. */

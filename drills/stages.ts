@@ -2,8 +2,8 @@ import { needsApi } from '../common/deployment/database-only.ts';
 import { Problem } from '../common/errors/problem.ts';
 import { applyConditions } from './production/conditions.ts';
 import type { DrillContext, Scenario, Stage } from './scenario.ts';
-import { OwnStack, type OwnStackOptions } from './stack/own.ts';
 import { Stack } from './stack/stack.ts';
+import { OwnStack, type OwnStackOptions } from './stack/temporary-stack.ts';
 
 /** The parts of a drill's context that do not depend on the stack. */
 export type Common = Pick<DrillContext, 'now' | 'signal' | 'note' | 'recording'>;

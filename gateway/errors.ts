@@ -1,4 +1,4 @@
-import type { CloseReason } from './metrics.ts';
+import type { CloseReason } from './monitoring/metrics.ts';
 
 /** The connection has ended, or the member is shutting down. */
 export class ConnectionLost extends Error {

@@ -19,17 +19,17 @@ import { passwordVariable } from '../common/deployment/gateway-settings.ts';
 import { createLog } from '../common/log.ts';
 import type { Log } from '../common/mysql-client/log.ts';
 import type { PemFiles } from '../common/servers/certificate.ts';
-import { ServedCertificate } from './certificate.ts';
 import { gatewayConfig } from './config.ts';
 import { Gateway } from './gateway.ts';
+import { ServedCertificate } from './listener/certificate.ts';
+import { SqlPorts } from './listener/ports.ts';
 import { sessionsEndpoint } from './listing/endpoint.ts';
-import { createMetrics } from './metrics.ts';
-import { SqlPorts } from './ports.ts';
-import { POOL_SIZE } from './primary.ts';
+import { POOL_SIZE } from './members/primary.ts';
+import { Topologies } from './members/topologies.ts';
+import { createMetrics } from './monitoring/metrics.ts';
+import { statusServer } from './monitoring/status-server.ts';
 import { selfTestRoutes } from './self-test.ts';
 import { LiveSettings } from './settings.ts';
-import { statusServer } from './status-server.ts';
-import { Topologies } from './topologies.ts';
 
 const CERTIFICATE_POLL_MS = 10_000;
 

@@ -7,7 +7,7 @@ import {
   SETTINGS_VARIABLE,
   type GatewayVariables,
 } from '../common/deployment/gateway-settings.ts';
-import { SHARDS_VARIABLE } from '../common/deployment/shards.ts';
+import { SHARDS_VARIABLE } from '../common/deployment/shard-names.ts';
 import type { Log } from '../common/mysql-client/log.ts';
 import { watchDirectory } from '../common/system/watch-directory.ts';
 

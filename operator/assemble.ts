@@ -5,7 +5,7 @@ import { PendingComparisons } from './compare/pending.ts';
 import { Journal, type OperatorEvent } from './journal.ts';
 import { ControlLoop } from './loop.ts';
 import { MemberControl } from './mysql/control.ts';
-import { Locks } from './mysql/locks.ts';
+import { Locks } from './mysql/locks/locks.ts';
 import type { Login, OpenSession } from './mysql/session.ts';
 import { ClusterWatch } from './observe/cluster.ts';
 import { StandstillReport } from './observe/standstill.ts';

@@ -7,7 +7,7 @@ import {
   readLeases,
   sendsHeartbeats,
   type GatewayLease,
-} from './mysql/gateway-leases.ts';
+} from './mysql/locks/gateway-leases.ts';
 import { adminSession, type Access } from './mysql/poller.ts';
 import type { AdminSession } from './mysql/session.ts';
 
@@ -20,7 +20,7 @@ const SETTLE_MS = 3000;
 const RETAIN_MS = 600_000;
 
 /**
- * Reports each revoked lease of a gateway (`gateway/lease.ts`), and kills that gateway's leftover
+ * Reports each revoked lease of a gateway (`gateway/failover/lease.ts`), and kills that gateway's leftover
  * MySQL sessions. Two kinds of session are left over: those on replicas, and those with the
  * SYSTEM_USER privilege.
  * Killing a SYSTEM_USER session requires the same privilege, which the gateways' account lacks. A

@@ -56,7 +56,7 @@ async function main(config: OperatorConfig): Promise<void> {
  */
 async function hostOf(config: OperatorConfig, log: Logger): Promise<Host> {
   if (config.platform === 'local') return localHost(config);
-  const { openKubernetes } = await import('./kubernetes/host.ts');
+  const { openKubernetes } = await import('./kubernetes/platform.ts');
   return openKubernetes(config, log);
 }
 

@@ -1,10 +1,10 @@
 import { count, formatGtidSet, subtract } from '../common/gtid/set.ts';
 import type { Context } from './act/context.ts';
 import { highestRow } from './decide/epoch.ts';
+import { mayHaveForgotten } from './decide/failover/witness.ts';
 import { keylessTablesOf } from './decide/keyless.ts';
 import type { ReachableMember, Contact, MemberObservation } from './decide/observation.ts';
 import { isFenced, isOpen, servingPrimary } from './decide/roles.ts';
-import { mayHaveForgotten } from './decide/witness.ts';
 import type { Diagnosis } from './diagnose/diagnosis.ts';
 import { errantOn } from './diagnose/errant.ts';
 import { expectedFailoverSeconds } from './diagnose/failover-time.ts';

@@ -2,9 +2,9 @@ import { RequestError } from '../common/errors/api-error.ts';
 import { LONG_WRITER_REFUSAL } from '../common/mysql/switchover.ts';
 import type { JsonResponse } from '../common/system/status-server.ts';
 import type { Context } from './act/context.ts';
+import { whyNotSwitchTo } from './decide/failover/series.ts';
+import { isDispensable, whyAwaitWriters } from './decide/failover/switchover.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
-import { whyNotSwitchTo } from './decide/series.ts';
-import { isDispensable, whyAwaitWriters } from './decide/switchover.ts';
 import { command } from './diagnose/text.ts';
 import type { ControlLoop } from './loop.ts';
 

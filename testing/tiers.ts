@@ -17,8 +17,8 @@ export type Suite = keyof typeof COMMANDS;
 /** The integration tests of `npm test`. They need neither root nor an installed program. */
 export const ESSENTIAL_FILES: readonly string[] = [
   'data/backup/restore/restore.integration.test.ts',
-  'gateway/gateway.integration.test.ts',
-  'operator/failover.integration.test.ts',
+  'gateway/testing/gateway.integration.test.ts',
+  'operator/testing/failover.integration.test.ts',
   'testing/oracle/oracle.integration.test.ts',
   'service/testing/writes.integration.test.ts',
 ];
@@ -27,10 +27,10 @@ export const ESSENTIAL_FILES: readonly string[] = [
 const RELEASE_FILES: readonly string[] = [
   '**/*.mutants.test.ts',
   'data/{backup,import}/kubernetes.*',
-  'charts-ts/damaged-member.*',
+  'charts-ts/testing/damaged-member.*',
   'dashboard/{recording,scaling,shards,virtual-ip}.*',
-  'operator/{overload,reseed}.*',
-  'platform/kubernetes/databases.*',
+  'operator/testing/{overload,reseed}.*',
+  'platform/kubernetes/data/databases.*',
   'platform/kubernetes/doctor/*',
   'testing/{bench,conformance}/**',
   'testing/{alerts,compatibility,migration,release-check,suites,upgrade,workloads}/**',

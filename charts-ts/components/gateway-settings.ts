@@ -9,7 +9,7 @@ import {
   WORKLOADS,
   membersIn,
 } from '../../common/deployment/kubernetes.ts';
-import { furtherShards, shardNamespace, shardSecret } from '../../common/deployment/shards.ts';
+import { furtherShards, shardNamespace, shardSecret } from '../../common/deployment/shard-names.ts';
 import { membersText } from '../../common/mysql/members.ts';
 import { USERS } from '../../common/names.ts';
 import { configMap, type Manifest } from '../objects.ts';

@@ -34,7 +34,7 @@ import {
   secretVariable,
   variable,
 } from '../pods.ts';
-import { shardVariables } from '../shards.ts';
+import { shardVariables } from '../shard-settings.ts';
 import { GATEWAY_SETTINGS_VOLUME, gatewayConfigMap } from './gateway-settings.ts';
 
 /** The UID of the image's non-root user. */

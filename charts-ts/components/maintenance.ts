@@ -16,7 +16,7 @@ import {
   WORKLOADS,
 } from '../../common/deployment/kubernetes.ts';
 import { commandOf } from '../../common/deployment/programs.ts';
-import { SHARDS_VARIABLE } from '../../common/deployment/shards.ts';
+import { SHARDS_VARIABLE } from '../../common/deployment/shard-names.ts';
 import { accountKey, secretNameOf } from '../../common/mysql/database-names.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import { metaOf, selectorOf, type Manifest } from '../objects.ts';

@@ -4,7 +4,7 @@ import type { V1NetworkPolicySpec, V1PodTemplateSpec } from '@kubernetes/client-
 import { DEFAULTS, settingsFrom } from '../../common/config/settings.ts';
 import type { RuleFile } from '../monitoring/rules.ts';
 import type { Manifest } from '../objects.ts';
-import { shardSettings } from '../shards.ts';
+import { shardSettings } from '../shard-settings.ts';
 import { manifestsOf } from '../synth.ts';
 import { monitoring } from './monitoring.ts';
 

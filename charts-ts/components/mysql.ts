@@ -28,10 +28,10 @@ import {
   NO_ACCOUNTS,
   type Account,
 } from '../../common/servers/mysql/accounts.ts';
-import { defaultZoneStatements } from '../../common/servers/mysql/default-time-zone.ts';
 import { initFile } from '../../common/servers/mysql/init-file.ts';
 import { renderOptions } from '../../common/servers/mysql/options.ts';
 import { sharedSettings } from '../../common/servers/mysql/settings.ts';
+import { defaultZoneStatements } from '../../common/servers/mysql/time-zones/default-time-zone.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import {
   HEADLESS,

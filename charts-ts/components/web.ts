@@ -36,7 +36,7 @@ import {
   secretVariable,
   variable,
 } from '../pods.ts';
-import { shardVariables } from '../shards.ts';
+import { shardVariables } from '../shard-settings.ts';
 import { rebindingVariables, withTokens } from './access.ts';
 
 /** The UID of the image's non-root user. */

@@ -1,6 +1,6 @@
 import type { Settings } from '../../common/config/settings.ts';
 import { APP } from '../../common/deployment/kubernetes.ts';
-import { shardNamespace } from '../../common/deployment/shards.ts';
+import { shardNamespace } from '../../common/deployment/shard-names.ts';
 
 /*
  * Every scrape configuration gives a target three labels, which the alerts and the dashboard rely

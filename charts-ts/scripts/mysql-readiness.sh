@@ -42,7 +42,7 @@ reload_certificate() {
   query 'ALTER INSTANCE RELOAD TLS' && mv "$certificate_read.new" "$certificate_read"
 }
 
-# The operator reads the volume's free space and size from these variables: see operator/mysql/disk-space.ts.
+# The operator reads the volume's free space and size from these variables: see operator/mysql/status/disk-space.ts.
 # The first takes whole MiB, and with STRICT_ALL_TABLES refuses a value that it would have to round.
 free_space_statement() {
   stat -f -c 'SET GLOBAL myisam_max_sort_file_size = %a * %S DIV 1048576 * 1048576,

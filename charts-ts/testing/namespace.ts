@@ -7,7 +7,7 @@ import { settingsFrom } from '../../common/config/settings.ts';
 import { CERTIFICATE_SECRET, SECRET, certifiedNames } from '../../common/deployment/kubernetes.ts';
 import { newSecret, SECRET_KEYS } from '../../common/security/secrets.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { planCertificates } from '../../operator/kubernetes/certificate.ts';
+import { planCertificates } from '../../operator/kubernetes/secrets/certificate.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { manifestsOf } from '../synth.ts';
 

@@ -1,6 +1,6 @@
 import type { Where } from '../../common/terminal/command.ts';
+import { keyOf, type Wanted } from '../../platform/maintenance/databases/adapter.ts';
 import { changeText, type Created } from '../../platform/maintenance/databases/create.ts';
-import { keyOf, type Wanted } from '../../platform/maintenance/databases/home.ts';
 import type { DatabasesRequest } from '../../platform/maintenance/databases/next.ts';
 import { createOnShard, adapterAt } from '../../platform/maintenance/databases/placement.ts';
 import { newRecord } from '../../platform/maintenance/record.ts';

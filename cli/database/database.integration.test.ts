@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectSql } from '../../drills/harness/sql.ts';
-import { localDatabases } from '../../platform/local/databases/home.ts';
+import { localDatabases } from '../../platform/local/databases/adapter.ts';
 import { ensureDatabase } from '../../platform/maintenance/databases/create.ts';
 import { rotatePassword } from '../../platform/maintenance/databases/passwords.ts';
 import { onPrimary, type Primary } from '../../platform/maintenance/databases/primary.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { addressOf } from '../../platform/local/databases/address.ts';
+import { urlOf } from '../../platform/maintenance/databases/adapter.ts';
 import { formFor } from '../../platform/maintenance/databases/drivers.ts';
-import { urlOf } from '../../platform/maintenance/databases/home.ts';
 import { createProgram } from '../program.ts';
 
 process.stdout.setMaxListeners(0);

@@ -3,8 +3,8 @@ import { checkDatabaseName, checkUserName } from '../../common/mysql/database-na
 import { newSecret } from '../../common/security/secrets.ts';
 import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
-import { refuseSuppliedPassword } from '../../platform/kubernetes/databases.ts';
-import { urlOf } from '../../platform/maintenance/databases/home.ts';
+import { refuseSuppliedPassword } from '../../platform/kubernetes/data/databases.ts';
+import { urlOf } from '../../platform/maintenance/databases/adapter.ts';
 import { hasDatabase, listDatabases } from '../../platform/maintenance/databases/observe.ts';
 import {
   currentCredentials,

@@ -2,7 +2,7 @@ import { databaseList } from '../../common/config/sections/databases.ts';
 import { secretNameOf } from '../../common/mysql/database-names.ts';
 import { UsageError, type Where } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
-import { checkCopyTarget } from '../../platform/kubernetes/database-secrets.ts';
+import { checkCopyTarget } from '../../platform/kubernetes/data/database-secrets.ts';
 
 /** The options of `holdfast database` and `holdfast account`. */
 export interface Options extends Where {

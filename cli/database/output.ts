@@ -1,8 +1,8 @@
 import { ownerOf, secretNameOf } from '../../common/mysql/database-names.ts';
 import { print } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
+import { urlOf, type Address } from '../../platform/maintenance/databases/adapter.ts';
 import { formFor } from '../../platform/maintenance/databases/drivers.ts';
-import { urlOf, type Address } from '../../platform/maintenance/databases/home.ts';
 import type { Options } from './options.ts';
 
 interface Login {

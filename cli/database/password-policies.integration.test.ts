@@ -6,7 +6,7 @@ import { FOLLOWER_USER } from '../../common/names.ts';
 import { applierOn } from '../../data/migrate/access/applier.ts';
 import { clusterServer } from '../../data/migrate/server.ts';
 import { connectSql } from '../../drills/harness/sql.ts';
-import { localDatabases } from '../../platform/local/databases/home.ts';
+import { localDatabases } from '../../platform/local/databases/adapter.ts';
 import { TestStack } from '../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
 

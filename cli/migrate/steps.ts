@@ -1,6 +1,6 @@
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { isConfirmed } from '../../common/terminal/confirm.ts';
-import { serverOf } from '../../platform/maintenance/databases/home.ts';
+import { serverOf } from '../../platform/maintenance/databases/adapter.ts';
 import { adapterAt } from '../../platform/maintenance/databases/placement.ts';
 import { sourceName } from '../../platform/maintenance/migrate/logins.ts';
 import { isRecovery, requestStep } from '../../platform/maintenance/migrate/request.ts';

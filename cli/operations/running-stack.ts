@@ -2,8 +2,8 @@ import { dirname } from 'node:path';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import type { Where } from '../../common/terminal/command.ts';
 import type { Progress } from '../../common/terminal/progress.ts';
-import type * as Backups from '../../platform/kubernetes/backups.ts';
-import { installedShards, parentOf } from '../../platform/kubernetes/shards.ts';
+import type * as Backups from '../../platform/kubernetes/data/backups.ts';
+import { installedShards, parentOf } from '../../platform/kubernetes/shard-count.ts';
 import { storedShards } from '../../platform/local/shards/paths.ts';
 import type { RunningStack } from '../../platform/running-stack.ts';
 
@@ -43,9 +43,12 @@ function kubernetes(where: Where): Platform {
   const maintenance = () => import('../../platform/kubernetes/maintenance.ts');
   return {
     stack: async () =>
-      (await import('../../platform/kubernetes/running-stack.ts')).kubernetesStack(namespace),
-    backups: () => import('../../platform/kubernetes/backups.ts'),
-    exporter: async () => (await import('../../platform/kubernetes/export.ts')).exporterAt(where),
+      (await import('../../platform/kubernetes/status/running-stack.ts')).kubernetesStack(
+        namespace,
+      ),
+    backups: () => import('../../platform/kubernetes/data/backups.ts'),
+    exporter: async () =>
+      (await import('../../platform/kubernetes/data/export.ts')).exporterAt(where),
     shards: () => installedShards(new Kube(namespace)),
     async locate() {
       const parent = await parentOf(new Kube(namespace));

@@ -9,7 +9,7 @@ import { run as runProgram } from '../../common/system/run.ts';
 import { BinlogClient, CDC } from '../../gateway/testing/binlog-client.ts';
 import { outcomeOf, run } from '../../gateway/testing/queries.ts';
 import { openCursor, prepare, RawClient } from '../../gateway/testing/raw-client.ts';
-import { requestCommand, responseIn } from '../../platform/kubernetes/sessions.ts';
+import { requestCommand, responseIn } from '../../platform/kubernetes/status/sessions.ts';
 import { localSessions } from '../../platform/local/sessions.ts';
 import type { SessionsView, SessionView } from '../../platform/sessions/view.ts';
 import { set, TestStack } from '../../testing/fixtures/stack.ts';

@@ -2,9 +2,9 @@ import { Kube } from '../../common/kubernetes-client/client.ts';
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { plainProgress } from '../../common/terminal/progress.ts';
-import { findInstalled } from '../../platform/kubernetes/uninstall-find.ts';
-import { planUninstall, type Plan } from '../../platform/kubernetes/uninstall-plan.ts';
-import { carryOut, checkUninstall } from '../../platform/kubernetes/uninstall.ts';
+import { findInstalled } from '../../platform/kubernetes/uninstall/find.ts';
+import { planUninstall, type Plan } from '../../platform/kubernetes/uninstall/plan.ts';
+import { carryOut, checkUninstall } from '../../platform/kubernetes/uninstall/uninstall.ts';
 
 interface Options extends Where {
   readonly deleteData?: boolean;

@@ -1,4 +1,4 @@
-import { shardNamespace } from '../../common/deployment/shards.ts';
+import { shardNamespace } from '../../common/deployment/shard-names.ts';
 import { UsageError, type Where } from '../../common/terminal/command.ts';
 import { shardDirectory } from '../../platform/local/shards/paths.ts';
 import { platformAt } from '../operations/running-stack.ts';

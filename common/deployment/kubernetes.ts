@@ -1,5 +1,5 @@
 import type { Endpoint, MemberAddress } from '../mysql/members.ts';
-import type { WithEnvironment } from './shards.ts';
+import type { WithEnvironment } from './shard-names.ts';
 
 /** The names that manifests, operator and drills share on Kubernetes. */
 

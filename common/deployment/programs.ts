@@ -4,12 +4,12 @@
  */
 export const PROGRAMS = {
   gateway: 'gateway/main.ts',
-  'install-procedures': 'gateway/install-process.ts',
+  'install-procedures': 'gateway/procedures/install-process.ts',
   operator: 'operator/main.ts',
-  'operator-command': 'operator/kubernetes/order.ts',
+  'operator-command': 'operator/kubernetes/send-command.ts',
   'virtual-ip': 'operator/virtual-ip/main.ts',
   'sync-proxy': 'common/servers/sync-proxy/main.ts',
-  'load-time-zones': 'common/servers/mysql/time-zones-process.ts',
+  'load-time-zones': 'common/servers/mysql/time-zones/time-zones-process.ts',
   'copy-certificate': 'common/servers/nginx/certificate-process.ts',
   service: 'service/main.ts',
   'migrate-schema': 'service/migrate.ts',

@@ -6,7 +6,7 @@ import { drawFlows } from './flows.ts';
 import { drawGateway } from './gateway.ts';
 import { arrangeCards } from './layout.ts';
 import type { Received } from './received.ts';
-import { drawShards } from './shards.ts';
+import { drawShards } from './shard-tiles.ts';
 import { drawStatus, type Narration } from './status.ts';
 import { drawTimeline } from './timeline.ts';
 import type { Sample } from './traffic.ts';

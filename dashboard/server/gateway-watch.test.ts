@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createMetrics, type GatewayMetrics } from '../../gateway/metrics.ts';
+import { createMetrics, type GatewayMetrics } from '../../gateway/monitoring/metrics.ts';
 import { GatewayWatch } from './gateway-watch.ts';
 
 const ZERO = { held: 0, resume: 0, replay: 0, committed: 0, abort: 0, close: 0 };

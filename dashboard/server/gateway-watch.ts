@@ -1,6 +1,6 @@
 import type { GatewayCounts, GatewayView } from '../protocol.ts';
 import { readGatewayMetrics, type GatewayReading } from './gateway-metrics.ts';
-import type { SeenGateway } from './platform.ts';
+import type { SeenGateway } from './platforms/platform.ts';
 
 const NONE: GatewayCounts = { held: 0, resume: 0, replay: 0, committed: 0, abort: 0, close: 0 };
 const KEYS = Object.keys(NONE) as readonly (keyof GatewayCounts)[];

@@ -1,11 +1,11 @@
 import type { DashboardEvent, FaultOrder, Mode, Order } from '../protocol.ts';
-import { Audience } from './audience.ts';
+import { Audience } from './access/audience.ts';
+import { READ_ONLY, readOnly } from './access/read-only.ts';
 import type { Backend } from './backend.ts';
-import type { Platform } from './platform.ts';
-import { Proof, type EdgeFault, type LoadData } from './proof.ts';
-import { READ_ONLY, readOnly } from './read-only.ts';
+import type { Platform } from './platforms/platform.ts';
 import { sharedRecords, type Records } from './records.ts';
-import { WatchedShards, type OpenShard } from './shards.ts';
+import { WatchedShards, type OpenShard } from './shard-sources.ts';
+import { Proof, type EdgeFault, type LoadData } from './test-load.ts';
 
 /** The mode, with the configuration of the test clients if the mode has any. */
 export type Abilities =

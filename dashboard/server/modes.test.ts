@@ -5,7 +5,7 @@ import { assertOnlyForKey } from '../testing/canary.ts';
 import { openFakeInstallation } from '../testing/installation.ts';
 import { assertRefusesEverything } from '../testing/read-only.ts';
 import { Visitor } from '../testing/visitor.ts';
-import { publicPartOf } from './public.ts';
+import { publicPartOf } from './access/public.ts';
 
 const WAIT_MS = 30_000;
 

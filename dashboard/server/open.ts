@@ -1,17 +1,17 @@
 /*
  * The dashboard shows a running stack in the browser, and lets the user inject faults into it.
  *
- * - `server/` polls the stack (`stack.ts`) through a platform adapter (`this-machine.ts`,
- *   `on-kubernetes.ts`), and serves events and commands over HTTP (`server.ts`). `proof.ts` runs
+ * - `server/` polls the stack (`stack.ts`) through a platform adapter (`local.ts`,
+ *   `on-kubernetes.ts`), and serves events and commands over HTTP (`server.ts`). `test-load.ts` runs
  *   the test clients of `drills/api/live/`. `live.ts` connects these modules.
- * - `server/server.ts` decides who gets what, and `server/public.ts` lists what needs no key.
+ * - `server/http/server.ts` decides who gets what, and `server/access/public.ts` lists what needs no key.
  * - `server/view.ts` and `server/log.ts` arrange what `holdfast status` and `holdfast events` show.
  *   The dashboard has no opinion of its own: to change what it says, change `platform/status/`.
  * - `protocol.ts` defines the events and commands, and `browser/` draws the latest of each kind.
  */
 
+import { serveDashboard } from './http/server.ts';
 import { LiveBackend, type LiveOptions } from './live.ts';
-import { serveDashboard } from './server.ts';
 
 /** A running dashboard server. */
 export interface OpenDashboard {

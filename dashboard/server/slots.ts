@@ -7,7 +7,7 @@ import {
   type Pod,
   type WorkloadObject,
 } from '../../platform/kubernetes/objects.ts';
-import { SERVERS } from '../../platform/kubernetes/processes.ts';
+import { SERVERS } from '../../platform/kubernetes/status/processes.ts';
 
 /** A dashboard component on Kubernetes: one server in a pod. */
 export interface Slot {

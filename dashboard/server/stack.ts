@@ -5,7 +5,7 @@ import { FAULTS } from '../words.ts';
 import { factsOf } from './facts.ts';
 import { GatewayWatch } from './gateway-watch.ts';
 import { logOf } from './log.ts';
-import type { Platform } from './platform.ts';
+import type { Platform } from './platforms/platform.ts';
 import type { Action } from './scenarios.ts';
 import { viewOf, viewOfError } from './view.ts';
 

@@ -7,7 +7,7 @@ import { conditionOf } from '../../platform/status/table.ts';
 import type { StatusView } from '../../platform/status/view.ts';
 import type { Part, View, VirtualIp } from '../protocol.ts';
 import { changeOf } from './log.ts';
-import type { Card, Observed } from './platform.ts';
+import type { Card, Observed } from './platforms/platform.ts';
 
 /* Arranges the output of `holdfast status` for the browser. Nothing is judged or remembered here. */
 

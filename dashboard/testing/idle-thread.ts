@@ -1,5 +1,5 @@
 import { parentPort } from 'node:worker_threads';
-import type { LoadOrder, LoadReport } from '../server/proof.ts';
+import type { LoadOrder, LoadReport } from '../server/test-load.ts';
 
 /* A stub of the test clients' thread. It sends nothing, and reports many failures for each load. */
 

@@ -3,7 +3,7 @@ import type { History } from '../../common/history/entry.ts';
 import type { SessionView } from '../../platform/sessions/view.ts';
 import type { Mode } from '../protocol.ts';
 import { openDashboard } from '../server/open.ts';
-import type { Observed, Platform } from '../server/platform.ts';
+import type { Observed, Platform } from '../server/platforms/platform.ts';
 import { MYSQL_ONLY, observed, shardsOf } from './status.ts';
 
 /** The real dashboard server, on two synthetic shards that only record what is done to them. */

@@ -1,7 +1,7 @@
 import type { VirtualIpView } from '../../common/servers/keepalived/status.ts';
 import type { GatewayView, Moment, DashboardEvent, Order } from '../protocol.ts';
+import { serveDashboard } from '../server/http/server.ts';
 import { Recording } from '../server/recording.ts';
-import { serveDashboard } from '../server/server.ts';
 import { viewOf } from '../server/view.ts';
 import { observed, type Changes, type Counts } from './status.ts';
 

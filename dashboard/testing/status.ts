@@ -1,6 +1,6 @@
 import type { TableRow } from '../../platform/status/process.ts';
 import type { StatusView } from '../../platform/status/view.ts';
-import type { Observed } from '../server/platform.ts';
+import type { Observed } from '../server/platforms/platform.ts';
 
 export type Counts = Readonly<Record<'nginx' | 'web' | 'redis' | 'sentinel' | 'gateway', number>>;
 

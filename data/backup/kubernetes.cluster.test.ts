@@ -3,7 +3,7 @@ import { test, type TestContext } from 'node:test';
 import { removeNamespace } from '../../charts-ts/testing/namespace.ts';
 import { assignUserIds, ONE_PROJECT, whyNoAssignedIds } from '../../charts-ts/testing/user-ids.ts';
 import { makeAuthority } from '../../common/security/certificate.ts';
-import { kubernetesStack } from '../../platform/kubernetes/running-stack.ts';
+import { kubernetesStack } from '../../platform/kubernetes/status/running-stack.ts';
 import { IMAGE, Installation, MYSQL_ONLY } from '../../testing/kubernetes/fixtures/installation.ts';
 import { backupSecret, startS3Pod } from './testing/s3-pod.ts';
 

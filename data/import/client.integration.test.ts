@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { type ConnectionOptions, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { connectSql } from '../../drills/harness/sql.ts';
-import { localDatabases } from '../../platform/local/databases/home.ts';
+import { localDatabases } from '../../platform/local/databases/adapter.ts';
 import { ensureDatabase } from '../../platform/maintenance/databases/create.ts';
 import { onPrimary, type Query } from '../../platform/maintenance/databases/primary.ts';
 import { TestStack } from '../../testing/fixtures/stack.ts';

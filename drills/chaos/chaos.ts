@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../common/terminal/reports.ts';
-import type { StoredProperty } from '../api/history/notes.ts';
+import type { StoredProperty } from '../api/history/record-requests.ts';
 import type { LoadOptions } from '../api/load/load.ts';
 import { markedRows } from '../queries.ts';
 import { complaintsIn, type Outcome } from '../results.ts';

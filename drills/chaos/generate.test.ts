@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../random.ts';
+import { workingGateways } from './available-gateways.ts';
+import { describePart, type GeneratedFault, type Part, type Role } from './fault-parts.ts';
 import { generateFault, type Abilities } from './generate.ts';
-import { describePart, type GeneratedFault, type Part, type Role } from './parts.ts';
-import { workingGateways } from './working.ts';
 
 const ALL: Abilities = { cuts: true, diskFaults: true };
 

@@ -1,6 +1,5 @@
 import { FILE_KINDS, FILE_OPERATIONS } from '../harness/disk-faults.ts';
 import { weighted, type Random } from '../random.ts';
-import { between } from './faults.ts';
 import {
   GATEWAYS,
   proxyOf,
@@ -10,7 +9,8 @@ import {
   type Member,
   type Part,
   type Role,
-} from './parts.ts';
+} from './fault-parts.ts';
+import { between } from './faults.ts';
 
 /** The faults that this machine can inject, besides signals. */
 export interface Abilities {

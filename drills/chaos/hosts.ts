@@ -9,8 +9,8 @@ import {
 } from '../../platform/local/stack/layout.ts';
 import { readRecord } from '../../platform/local/supervisor/record.ts';
 import type { Stage } from '../scenario.ts';
+import { GATEWAYS } from './fault-parts.ts';
 import type { Hosts } from './network.ts';
-import { GATEWAYS } from './parts.ts';
 
 /** The processes of a local stack that generated faults apply to. */
 export function hostsOf({ stack, own }: Pick<Stage, 'stack' | 'own'>): Hosts {

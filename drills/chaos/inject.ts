@@ -11,7 +11,7 @@ import type { Victim } from '../faults/victims.ts';
 import type { DiskFaults } from '../harness/disk-faults.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { primaryOf } from '../stack/table.ts';
-import type { Network } from './network.ts';
+import { workingGateways } from './available-gateways.ts';
 import {
   describePart,
   MEMBERS,
@@ -19,8 +19,8 @@ import {
   type GeneratedFault,
   type Part,
   type Role,
-} from './parts.ts';
-import { workingGateways } from './working.ts';
+} from './fault-parts.ts';
+import type { Network } from './network.ts';
 
 /** How long a fault continues after writes have resumed, so that both sides of a cut are used. */
 const OVERLAP_MS = 2000;

@@ -1,8 +1,8 @@
 import type { Fault } from '../scenario.ts';
+import { workingGateways } from './available-gateways.ts';
+import { describePart, type GeneratedFault } from './fault-parts.ts';
 import { LOCAL_KINDS, type Kind } from './faults.ts';
 import { generateFault, type Abilities } from './generate.ts';
-import { describePart, type GeneratedFault } from './parts.ts';
-import { workingGateways } from './working.ts';
 
 const scripted: Kind = (random) => random.pick(LOCAL_KINDS)(random);
 

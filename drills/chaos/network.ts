@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { Endpoint } from '../../common/mysql/members.ts';
 import { moveToCgroup, removeCgroup } from '../stack/cgroups.ts';
-import type { Direction } from './parts.ts';
+import type { Direction } from './fault-parts.ts';
 
 /** A restarted process is found sooner than it can open a connection. */
 const FOLLOW_MS = 25;

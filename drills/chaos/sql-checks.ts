@@ -16,8 +16,8 @@ import {
 import { problemsOf } from '../stack/health.ts';
 import { CHAOS_DATABASE, primaryOf } from '../stack/table.ts';
 import { untilHealthy } from '../stack/under-test.ts';
+import { GATEWAYS } from './fault-parts.ts';
 import type { Chosen } from './faults.ts';
-import { GATEWAYS } from './parts.ts';
 import { StatusLog } from './status-log.ts';
 
 /** The stack's `gateway.staleReadSeconds`. The default would excuse any stale read in a round. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../common/async/wait.ts';
-import { takeNotes } from '../api/history/notes.ts';
+import { takeNotes } from '../api/history/record-requests.ts';
 import { slowed, startLoad, type LoadOptions } from '../api/load/load.ts';
 import { newMarker, removeRowsOf } from '../run.ts';
 import type { Fault, DrillContext, Written } from '../scenario.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EdgeFault } from '../../dashboard/server/proof.ts';
+import type { EdgeFault } from '../../dashboard/server/test-load.ts';
 import type { Damage, Fault, DrillContext, Stage } from '../scenario.ts';
 
 type StepsContext = Pick<DrillContext, 'now' | 'signal' | 'recording'>;

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import type { ConnectionOptions } from 'mysql2/promise';
-import { gatewayOf } from '../../gateway/connection-id.ts';
+import { gatewayOf } from '../../gateway/listener/connection-id.ts';
 import { Child, type Launch } from '../gateway/child.ts';
 import { REQUEST_MS } from '../gateway/journal.ts';
 import type { Command, Response } from './client-process.ts';

@@ -1,7 +1,7 @@
 import { reasonOf } from '../../common/terminal/reports.ts';
 import { checkHistory } from '../api/history/check.ts';
 import { textOf, type End, type Entry, type Invocation, type Shown } from '../api/history/entry.ts';
-import { countsOf, type Counts } from '../api/history/wrong.ts';
+import { countsOf, type Counts } from '../api/history/violation.ts';
 import { isWrite, type TimedRequest } from '../api/load/requests.ts';
 import type { Clients, Reports, Stage } from '../scenario.ts';
 import { onPrimary } from './database.ts';

@@ -4,20 +4,20 @@ import { podNames, PORTS, WORKLOADS } from '../../common/deployment/kubernetes.t
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import type { TlsPeer } from '../../common/mysql-client/connections/encryption.ts';
 import { USERS } from '../../common/names.ts';
-import { OnKubernetes } from '../../dashboard/server/on-kubernetes.ts';
-import type { Platform } from '../../dashboard/server/platform.ts';
-import type { EdgeFault } from '../../dashboard/server/proof.ts';
+import { OnKubernetes } from '../../dashboard/server/platforms/on-kubernetes.ts';
+import type { Platform } from '../../dashboard/server/platforms/platform.ts';
+import type { EdgeFault } from '../../dashboard/server/test-load.ts';
 import type { OperatorView } from '../../operator/view.ts';
-import { Cuts } from '../../platform/kubernetes/cuts.ts';
+import { memberTls } from '../../platform/kubernetes/access/member-tls.ts';
+import type { Pod } from '../../platform/kubernetes/objects.ts';
+import { Cuts } from '../../platform/kubernetes/partitions.ts';
+import { shardsIn } from '../../platform/kubernetes/shard-count.ts';
 import {
   findStack,
   InstalledStack,
   type Access,
-} from '../../platform/kubernetes/installed-stack.ts';
-import { memberTls } from '../../platform/kubernetes/member-tls.ts';
-import type { Pod } from '../../platform/kubernetes/objects.ts';
-import { PolledProbes } from '../../platform/kubernetes/polled-probes.ts';
-import { shardsIn } from '../../platform/kubernetes/shards.ts';
+} from '../../platform/kubernetes/status/installed-stack.ts';
+import { PolledProbes } from '../../platform/kubernetes/status/polled-probes.ts';
 import { openSession } from '../queries.ts';
 import type { Fault, DrillContext } from '../scenario.ts';
 import { untilHealthy, type StackUnderTest } from '../stack/under-test.ts';

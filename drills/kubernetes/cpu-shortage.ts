@@ -1,5 +1,5 @@
 import { componentOf, startsOf } from '../../platform/kubernetes/objects.ts';
-import { SERVERS, signalServer } from '../../platform/kubernetes/processes.ts';
+import { SERVERS, signalServer } from '../../platform/kubernetes/status/processes.ts';
 import type { CpuShortage } from '../faults/cpu-shortage.ts';
 import type { ClusterStage } from './cluster.ts';
 import { demand, runCommand } from './commands.ts';

@@ -5,9 +5,9 @@ import { inSteps } from '../faults/steps.ts';
 import { primaryOf } from '../stack/table.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
 import { demand, runCommand, type CommandName } from './commands.ts';
-import { allRestarted, nodeLost, primaryMoved } from './proofs.ts';
+import { allRestarted, nodeLost, primaryMoved } from './expected-effects.ts';
+import { orderSwitchover } from './multi-pod-faults.ts';
 import { leaderOf } from './roles.ts';
-import { orderSwitchover } from './whole.ts';
 
 /** The node faults, each with the commands that inject and undo it. */
 export const NODE_FAULTS = {

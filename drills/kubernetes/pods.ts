@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EdgeFault } from '../../dashboard/server/proof.ts';
+import type { EdgeFault } from '../../dashboard/server/test-load.ts';
 import { componentOf, type Pod } from '../../platform/kubernetes/objects.ts';
-import { signalServer } from '../../platform/kubernetes/processes.ts';
+import { signalServer } from '../../platform/kubernetes/status/processes.ts';
 import { inSteps, type Steps } from '../faults/steps.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
 import {
@@ -11,7 +11,7 @@ import {
   podReplaced,
   primaryMoved,
   redisMasterFollowed,
-} from './proofs.ts';
+} from './expected-effects.ts';
 import { pidsOf, role as roleNamed, type Role } from './roles.ts';
 
 /** Options of `kubectl delete pod`. */

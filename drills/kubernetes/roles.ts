@@ -1,7 +1,7 @@
 import { until } from '../../common/async/wait.ts';
 import { REDIS_CLI, SECRET, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { podsOf, type Pod } from '../../platform/kubernetes/objects.ts';
-import { findScript, SERVERS, type Server } from '../../platform/kubernetes/processes.ts';
+import { findScript, SERVERS, type Server } from '../../platform/kubernetes/status/processes.ts';
 import { primaryOf } from '../stack/table.ts';
 import { EFFECT_MS } from '../stack/under-test.ts';
 import type { ClusterStage } from './cluster.ts';

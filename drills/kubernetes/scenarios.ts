@@ -9,6 +9,16 @@ import type { ClusterStage } from './cluster.ts';
 import { THROTTLED_NODES } from './cpu-shortage.ts';
 import { CLUSTER_FLEET } from './fleet.ts';
 import {
+  allPods,
+  apiAway,
+  drainEachNode,
+  operatorAndPrimary,
+  replicasWiped,
+  rolloutEachWorkload,
+  scaleWeb,
+  forcedSwitchover,
+} from './multi-pod-faults.ts';
+import {
   allNodesFail,
   nodeFails,
   primaryBesideLeader,
@@ -19,16 +29,6 @@ import { containerKill, podDelete, primaryDeletedRepeatedly } from './pods.ts';
 import { ANY_REDIS, ROLES, type Role } from './roles.ts';
 import { scaleEdge, scaleRedis, scaleWebTier } from './scale.ts';
 import { VIRTUAL_IP_DRILLS } from './virtual-ip.ts';
-import {
-  allPods,
-  apiAway,
-  drainEachNode,
-  operatorAndPrimary,
-  replicasWiped,
-  rolloutEachWorkload,
-  scaleWeb,
-  forcedSwitchover,
-} from './whole.ts';
 import { primaryInZoneOfLeader, zoneFails } from './zones.ts';
 
 /** The recovery limit allows up to two minutes for pods to restart. */

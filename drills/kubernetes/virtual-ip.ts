@@ -3,14 +3,14 @@ import { until } from '../../common/async/wait.ts';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { KEEPALIVED, virtualIpNamespace } from '../../common/deployment/virtual-ip-pods.ts';
 import { Problem } from '../../common/errors/problem.ts';
-import type { EdgeFault } from '../../dashboard/server/proof.ts';
-import { signalServer, SERVERS } from '../../platform/kubernetes/processes.ts';
+import type { EdgeFault } from '../../dashboard/server/test-load.ts';
+import { signalServer, SERVERS } from '../../platform/kubernetes/status/processes.ts';
 import {
   keepalivedOn,
   observeVirtualIp,
   signalKeepalived,
   type VirtualIpOnNodes,
-} from '../../platform/kubernetes/virtual-ip.ts';
+} from '../../platform/kubernetes/status/virtual-ip.ts';
 import { CLUSTER_LOAD } from '../api/load/load.ts';
 import { NOTICED_MS } from '../api/load/requests.ts';
 import { saturateCpus } from '../faults/cpu.ts';
@@ -19,9 +19,9 @@ import { inSteps, type Steps } from '../faults/steps.ts';
 import type { Written } from '../scenario.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
 import { demand, runCommand } from './commands.ts';
+import { containerRestarted } from './expected-effects.ts';
 import { Kubectl } from './kubectl.ts';
 import { primaryTo, NODE_FAULTS, type NodeFault } from './nodes.ts';
-import { containerRestarted } from './proofs.ts';
 
 type Member = VirtualIpOnNodes['nodes'][number];
 

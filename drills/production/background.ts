@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { checkHistory } from '../api/history/check.ts';
 import { textOf, type Entry } from '../api/history/entry.ts';
-import type { Wrong } from '../api/history/wrong.ts';
+import type { Wrong } from '../api/history/violation.ts';
 import { CONNECTIONS, Fleet } from '../fleet/fleet.ts';
 import { onThisMachine } from '../fleet/local.ts';
-import { failuresIn } from '../judge.ts';
 import type { Bounds, Findings, DrillContext } from '../scenario.ts';
 import { Stack } from '../stack/stack.ts';
+import { failuresIn } from '../verdict.ts';
 
 interface Background extends AsyncDisposable {
   readonly stop: () => Promise<unknown>;

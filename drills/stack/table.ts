@@ -1,7 +1,7 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { until } from '../../common/async/wait.ts';
 import { DATABASE, OPERATOR_DATABASE } from '../../common/names.ts';
-import { rowsFingerprint } from '../../common/servers/mysql/row-fingerprint.ts';
+import { rowsFingerprint } from '../../common/servers/mysql/fingerprints/row-fingerprint.ts';
 import type { DrillContext } from '../scenario.ts';
 import { EFFECT_MS, type StackUnderTest } from './under-test.ts';
 

@@ -1,8 +1,8 @@
 import type { Connection } from 'mysql2/promise';
 import { until } from '../../common/async/wait.ts';
 import { Problem } from '../../common/errors/problem.ts';
-import type { Platform } from '../../dashboard/server/platform.ts';
-import type { EdgeFault } from '../../dashboard/server/proof.ts';
+import type { Platform } from '../../dashboard/server/platforms/platform.ts';
+import type { EdgeFault } from '../../dashboard/server/test-load.ts';
 import type { OperatorView } from '../../operator/view.ts';
 
 /** The interface through which a drill accesses a stack, on any platform. */

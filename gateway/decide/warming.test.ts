@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { described } from '../testing/described.ts';
-import { Catalog, type Program } from './programs.ts';
+import { Catalog, type Program } from './schema/programs.ts';
 import { isSafeToRepeat } from './warming.ts';
 
 const program = (kind: Program['kind'], name: string, body: string): Program => ({

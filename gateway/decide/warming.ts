@@ -1,8 +1,8 @@
 import { DEFAULT_DIALECT } from '../../common/sql/tokenizer.ts';
-import { setOf } from './built-ins.ts';
-import type { AnalyzedProgram, Catalog } from './programs.ts';
-import { Shapes } from './shapes.ts';
-import type { Statement } from './statement.ts';
+import type { AnalyzedProgram, Catalog } from './schema/programs.ts';
+import { setOf } from './statements/built-ins.ts';
+import { Shapes } from './statements/shapes.ts';
+import type { Statement } from './statements/statement.ts';
 
 /** Names that write a file, only take time, or refer to the server's own tables and functions. */
 const EXCLUDED = setOf(

@@ -3,7 +3,7 @@ import type { Log } from '../../common/mysql-client/log.ts';
 import type { Topology } from '../../common/mysql-client/topology/topology.ts';
 import { FairShare, TICK_MS, type Charge } from '../decide/fair-share.ts';
 import { WriteLimit } from '../decide/write-limit.ts';
-import type { GatewayMetrics } from '../metrics.ts';
+import type { GatewayMetrics } from '../monitoring/metrics.ts';
 import { readPositions } from './positions.ts';
 
 const POLL_MS = 250;

@@ -9,9 +9,9 @@ import { TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
 import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import { FOLLOWER_USER, USERS } from '../../common/names.ts';
-import type { Account } from '../backend.ts';
-import type { ServedCertificate } from '../certificate.ts';
 import { ServerError } from '../errors.ts';
+import type { ServedCertificate } from '../listener/certificate.ts';
+import type { Account } from '../members/backend.ts';
 import { CAPABILITY, ERRNO, HEADER } from '../protocol/constants.ts';
 import {
   AUTH,

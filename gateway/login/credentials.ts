@@ -1,8 +1,8 @@
 import type { Member } from '../../common/mysql-client/connections/connections.ts';
 import type { Topology } from '../../common/mysql-client/topology/topology.ts';
-import type { Account } from '../backend.ts';
 import { coalesced } from '../coalesced.ts';
 import { ServerError } from '../errors.ts';
+import type { Account } from '../members/backend.ts';
 import { READ_PASSWORDS } from '../procedures/sessions.ts';
 import { ERRNO } from '../protocol/constants.ts';
 import { accessDenied } from './authenticator.ts';

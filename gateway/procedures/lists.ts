@@ -1,8 +1,8 @@
 import { IS_SPECIAL } from '../../common/mysql/spatial-search.ts';
 import { TEXT_TYPE } from '../../common/mysql/time-conversions.ts';
 import { OPERATOR_DATABASE } from '../../common/names.ts';
-import { BLOB_TYPES } from '../decide/repeated-updates.ts';
-import { VALUE_MODES } from '../decide/unlogged-variables.ts';
+import { BLOB_TYPES } from '../decide/schema/repeated-updates.ts';
+import { VALUE_MODES } from '../decide/schema/unlogged-variables.ts';
 import { qualified, type Routines } from './routine.ts';
 
 export const LIST_PROGRAMS = qualified('gateway_list_programs_3');

@@ -1,5 +1,5 @@
+import type { Router } from '../listener/router.ts';
 import type { Authenticator } from '../login/authenticator.ts';
-import type { Router } from '../router.ts';
 import type { Context } from './context.ts';
 
 /** The dependencies that all sessions of one gateway share, regardless of their shard. */

@@ -1,8 +1,8 @@
 import { parseGtidSet, type GtidSet } from '../../common/gtid/set.ts';
 import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
-import type { Source } from '../decide/commits.ts';
+import type { Source } from '../decide/failover/commits.ts';
 import { ConnectionLost } from '../errors.ts';
-import { runOn } from '../primary.ts';
+import { runOn } from '../members/primary.ts';
 import { SURVEY } from '../procedures/leases.ts';
 
 const QUERY_MS = 30_000;

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
 import { ConnectionLost } from '../errors.ts';
-import type { Lease } from '../lease.ts';
-import { loginError } from '../primary.ts';
+import type { Lease } from '../failover/lease.ts';
+import { loginError } from '../members/primary.ts';
 import { TagPool } from './pool.ts';
 import { takeSurvey, type Survey } from './survey.ts';
 

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
-import { loginError, runOn } from '../primary.ts';
+import { loginError, runOn } from '../members/primary.ts';
 import { TICKET_KEY } from '../procedures/sessions.ts';
 
 /**

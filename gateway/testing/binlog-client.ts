@@ -10,10 +10,10 @@ import {
   type BinlogPosition,
 } from '../../common/binlog/stream-events.ts';
 import { parseGtidSet } from '../../common/gtid/set.ts';
-import { Backend } from '../backend.ts';
 import { valuesIn } from '../binlog/preferences.ts';
 import { REPLICATION } from '../binlog/request.ts';
 import { ServerError } from '../errors.ts';
+import { Backend } from '../members/backend.ts';
 import { HEADER, MAX_PAYLOAD } from '../protocol/constants.ts';
 import { DEFAULT_COLLATION } from '../protocol/handshake.ts';
 import { integer, join, queryPacket } from '../protocol/packets.ts';

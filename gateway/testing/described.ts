@@ -1,6 +1,6 @@
 import { DEFAULT_DIALECT } from '../../common/sql/tokenizer.ts';
-import { describe } from '../decide/describe.ts';
-import type { Statement } from '../decide/statement.ts';
+import { describe } from '../decide/statements/describe.ts';
+import type { Statement } from '../decide/statements/statement.ts';
 
 export const slicesOf = (sql: string, hasEscapes = true): Generator<void, Statement> =>
   describe(Buffer.from(sql), { ...DEFAULT_DIALECT, hasEscapes });

@@ -1,5 +1,5 @@
 import type { MemberPool } from '../../common/mysql-client/connections/connections.ts';
-import { MAX_LAG_MS } from '../replicas.ts';
+import { MAX_LAG_MS } from '../members/replicas.ts';
 
 /**
  * A replica is busy with more running statements than this. They are those of the read port, of

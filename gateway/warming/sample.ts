@@ -1,4 +1,4 @@
-import type { Backend } from '../backend.ts';
+import type { Backend } from '../members/backend.ts';
 
 /** A client's read, with all that is needed to repeat it. */
 export interface Sample {

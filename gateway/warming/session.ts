@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../../common/mysql-client/connections/connections.ts';
-import { Backend } from '../backend.ts';
+import { Backend } from '../members/backend.ts';
 import { COM } from '../protocol/constants.ts';
 import { integer, join, queryPacket } from '../protocol/packets.ts';
 import { readResponse } from '../protocol/response.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Log } from '../../common/mysql-client/log.ts';
 import type { Topology } from '../../common/mysql-client/topology/topology.ts';
-import type { GatewayMetrics } from '../metrics.ts';
+import type { GatewayMetrics } from '../monitoring/metrics.ts';
 import { WarmingReplica } from './replica.ts';
 import type { Sample } from './sample.ts';
 

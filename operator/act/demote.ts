@@ -1,13 +1,13 @@
 import { epochAfterLoss } from '../decide/epoch.ts';
+import { describeWriters, isLong, isUndoing, type Writer } from '../decide/failover/writers.ts';
 import { isLastCopy } from '../decide/observation.ts';
 import { needsDemotion } from '../decide/roles.ts';
-import { describeWriters, isLong, isUndoing, type Writer } from '../decide/writers.ts';
 import type { MemberControl } from '../mysql/control.ts';
-import { countThreads, listSessions } from '../mysql/process-list.ts';
+import { behindWriteBarrier } from '../mysql/locks/write-barrier.ts';
 import { errnoOf } from '../mysql/session.ts';
+import { countThreads, listSessions } from '../mysql/status/process-list.ts';
+import { readWriters, WRITERS_POLL_MS } from '../mysql/status/writers.ts';
 import { SUSPEND_STRICT_MODE } from '../mysql/strict-mode.ts';
-import { behindWriteBarrier } from '../mysql/write-barrier.ts';
-import { readWriters, WRITERS_POLL_MS } from '../mysql/writers.ts';
 import { controlOf, type Context } from './context.ts';
 
 /** Timeout for client sessions to end once offline_mode is on, ms. */

@@ -1,7 +1,7 @@
 import { FINISH_MS, releaseMs } from '../../common/mysql/switchover.ts';
 import { gatewayLock, MAX_GATEWAYS, SWITCHOVER_LOCK } from '../../common/names.ts';
-import { countThreads } from '../mysql/process-list.ts';
-import { WRITERS_POLL_MS } from '../mysql/writers.ts';
+import { countThreads } from '../mysql/status/process-list.ts';
+import { WRITERS_POLL_MS } from '../mysql/status/writers.ts';
 import { controlOf, type Context } from './context.ts';
 
 const POLL_MS = 10;
@@ -17,7 +17,7 @@ export const BUSY_GATEWAY_STATEMENT = `SELECT COALESCE(${Array.from(
 
 /**
  * Calls `close` once the gateways are queuing new transactions and their open transactions have
- * finished. `gateway/switchover.ts` is the gateway's side of this protocol. Clients that bypass the
+ * finished. `gateway/failover/switchover.ts` is the gateway's side of this protocol. Clients that bypass the
  * gateways continue to write until `close`.
  * @param isFutile polled during the wait. It ends the wait by returning true, or cancels the
  * switchover by throwing

@@ -1,10 +1,10 @@
 import { contains, type GtidSet } from '../../common/gtid/set.ts';
 import { isPlanned, type Failover } from '../decide/decision.ts';
-import { hasFileErrors } from '../decide/disk.ts';
+import { hasFileErrors } from '../decide/failover/disk.ts';
+import { isDispensable } from '../decide/failover/switchover.ts';
+import { describeWriters, isLong } from '../decide/failover/writers.ts';
 import { everything } from '../decide/observation.ts';
-import { isDispensable } from '../decide/switchover.ts';
-import { describeWriters, isLong } from '../decide/writers.ts';
-import { readWriters } from '../mysql/writers.ts';
+import { readWriters } from '../mysql/status/writers.ts';
 import { AbandonedError, controlOf, type Context } from './context.ts';
 import { closeBeforeRollback, closeQuickly, demote } from './demote.ts';
 import { makeEventsHarmless } from './drain-events.ts';

@@ -1,11 +1,11 @@
 import type { GtidSet } from '../../common/gtid/set.ts';
+import { isInItsMode, mayHaveForgotten } from '../decide/failover/witness.ts';
 import type { MemberStatus } from '../decide/observation.ts';
-import { isInItsMode, mayHaveForgotten } from '../decide/witness.ts';
 import { resumeSyncs, skipSyncs } from '../mysql/durability.ts';
 import { commitNothing } from '../mysql/epoch-row.ts';
 import { controlOf, type Context } from './context.ts';
-import { readPrimary } from './read-primary.ts';
-import type { Reseeding } from './reseed.ts';
+import { readPrimary } from './repair/read-primary.ts';
+import type { Reseeding } from './repair/reseed.ts';
 
 /**
  * Returns the GTID set that a rejoining replica must apply. The set must include any commit that

@@ -1,18 +1,18 @@
 import { ACCEPT_LOSS, type Failover } from '../decide/decision.ts';
-import { chooseWinner } from '../decide/election.ts';
-import { followersOf, mayChangeSource } from '../decide/followers.ts';
+import { chooseWinner } from '../decide/failover/election.ts';
+import { followersOf, mayChangeSource } from '../decide/failover/followers.ts';
+import { planHandOver, seriesModel } from '../decide/failover/series.ts';
+import { whyNoWitnesses } from '../decide/failover/witness.ts';
 import { responding, type ReachableMember } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
+import { differs } from '../decide/repair/unlogged.ts';
 import { needsDemotion } from '../decide/roles.ts';
-import { planHandOver, seriesModel } from '../decide/series.ts';
-import { differs } from '../decide/unlogged.ts';
-import { whyNoWitnesses } from '../decide/witness.ts';
 import { controlOf, RefusedError, type Context } from './context.ts';
 import { demote } from './demote.ts';
 import type { Fenced } from './fence.ts';
 import type { Promotion } from './promotion.ts';
+import { unblockApplier } from './repair/unblock-applier.ts';
 import { ReturningMembers } from './returning-members.ts';
-import { unblockApplier } from './unblock-applier.ts';
 
 /** A member that has applied no transaction for this long is considered stuck, ms. */
 const STUCK_MS = 10_000;

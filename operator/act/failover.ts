@@ -4,7 +4,7 @@ import type { Context } from './context.ts';
 import { drain } from './drain.ts';
 import { elect } from './elect.ts';
 import { fence } from './fence.ts';
-import { look } from './look.ts';
+import { look } from './poll-quorum.ts';
 import { prepare } from './prepare.ts';
 import { promote } from './promote.ts';
 import type { Promotion } from './promotion.ts';

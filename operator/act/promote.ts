@@ -1,16 +1,16 @@
 import { ofServer, subtract, union } from '../../common/gtid/set.ts';
-import { compare } from '../decide/compare.ts';
-import { keepsRelayLog } from '../decide/followers.ts';
+import { keepsRelayLog } from '../decide/failover/followers.ts';
 import type { MemberStatus } from '../decide/observation.ts';
+import { compare } from '../decide/repair/compare.ts';
 import { needsDemotion } from '../decide/roles.ts';
 import { resumeSyncs } from '../mysql/durability.ts';
 import { follow } from '../mysql/source.ts';
 import { controlOf, settleEnough, type Context } from './context.ts';
 import { closeClients, demote } from './demote.ts';
-import { dropHalfReceived } from './half-received.ts';
 import type { PromotionMember, Promotion } from './promotion.ts';
 import { recordEpoch } from './record-epoch.ts';
-import { rotateLongBinlog } from './rotate-binlog.ts';
+import { dropHalfReceived } from './repair/half-received.ts';
+import { rotateLongBinlog } from './repair/rotate-binlog.ts';
 
 /**
  * Failover step 5: makes the elected member the primary. The member commits a row that records the

@@ -1,8 +1,8 @@
 import { count } from '../../common/gtid/set.ts';
-import { isReceiving } from '../decide/backlog.ts';
-import { hasHungCommits } from '../decide/compare.ts';
 import { responding, type MemberStatus } from '../decide/observation.ts';
-import { isBlockedByProxy } from '../decide/sync-proxy.ts';
+import { isReceiving } from '../decide/repair/backlog.ts';
+import { hasHungCommits } from '../decide/repair/compare.ts';
+import { isBlockedByProxy } from '../decide/repair/sync-proxy.ts';
 import { commitNothing, writeEpochRow } from '../mysql/epoch-row.ts';
 import { controlOf, type Context } from './context.ts';
 import type { Promotion } from './promotion.ts';

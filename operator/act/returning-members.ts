@@ -1,4 +1,4 @@
-import { hasHungDisk } from '../decide/disk.ts';
+import { hasHungDisk } from '../decide/failover/disk.ts';
 import { responding, type ReachableMember } from '../decide/observation.ts';
 import { isClosed, needsDemotion } from '../decide/roles.ts';
 import { controlOf, type Context } from './context.ts';

@@ -2,7 +2,7 @@ import { Changes } from '../../common/async/changes.ts';
 import type { HistoryEntry } from '../../common/history/entry.ts';
 import { RETRYABLE } from '../../common/mysql/retryable-errors.ts';
 import { forTask, type Context } from '../act/context.ts';
-import { markDifference } from '../act/mark-difference.ts';
+import { markDifference } from '../act/repair/mark-difference.ts';
 import type { ReachableMember } from '../decide/observation.ts';
 import { counted, printable } from '../diagnose/text.ts';
 import type { Access } from '../mysql/poller.ts';

@@ -1,7 +1,7 @@
 import type { MemberAddress } from '../../common/mysql/members.ts';
 import { controlOf, type Context } from '../act/context.ts';
-import { whyIncomparable } from '../decide/comparable.ts';
 import { responding, type ReachableMember } from '../decide/observation.ts';
+import { whyIncomparable } from '../decide/repair/comparable.ts';
 import { servingPrimary } from '../decide/roles.ts';
 import type { Diagnostics } from '../diagnose/diagnostics.ts';
 import type { ControlLoop } from '../loop.ts';

@@ -1,5 +1,5 @@
 import { columnsOf } from '../../common/servers/mysql/columns.ts';
-import { fingerprintQuery } from '../../common/servers/mysql/row-fingerprint.ts';
+import { fingerprintQuery } from '../../common/servers/mysql/fingerprints/row-fingerprint.ts';
 import type { Access } from '../mysql/poller.ts';
 import { errnoOf } from '../mysql/session.ts';
 import type { ListedTable } from './listing.ts';

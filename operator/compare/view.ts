@@ -1,6 +1,6 @@
 import { Gauge, type Registry } from 'prom-client';
+import type { Comparing } from './commands.ts';
 import { TOO_MANY_TABLES } from './listing.ts';
-import type { Comparing } from './orders.ts';
 
 /** The state of the comparison of the members' rows, in the operator's status. */
 export interface ComparisonView {

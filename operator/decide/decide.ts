@@ -1,15 +1,16 @@
 import { ACCEPT_LOSS, type Decision, type Repair } from './decision.ts';
+import { highestRow } from './epoch.ts';
 import {
   describeHungDisk,
   hasBadDisk,
   hasHungDisk,
   isBlockedByDisk,
   reportWaitingWrites,
-} from './disk.ts';
-import { highestRow } from './epoch.ts';
+} from './failover/disk.ts';
+import { waitIfBusy } from './failover/overload.ts';
+import { planFailover } from './failover/plan-failover.ts';
+import { planSwitchover } from './failover/switchover.ts';
 import { withFindings } from './findings.ts';
-import { planGtidRepair, repairing, withIntegrityRepairs } from './integrity.ts';
-import { planCopy } from './last-copy.ts';
 import {
   responding,
   hasAppliedAll,
@@ -18,14 +19,13 @@ import {
   type ClusterObservation,
   type MemberObservation,
 } from './observation.ts';
-import { withOlderDetached, withUpgradeNote } from './older-members.ts';
-import { waitIfBusy } from './overload.ts';
-import { planFailover } from './plan-failover.ts';
 import { mayFence } from './quorum.ts';
-import { repairsFor } from './repair.ts';
+import { planGtidRepair, repairing, withIntegrityRepairs } from './repair/integrity.ts';
+import { planCopy } from './repair/last-copy.ts';
+import { withOlderDetached, withUpgradeNote } from './repair/older-members.ts';
+import { repairsFor } from './repair/repair.ts';
+import { describeFallback, isBlockedByProxy } from './repair/sync-proxy.ts';
 import { hears, isClosed, isHalfDone, isOpen, lastPrimary } from './roles.ts';
-import { planSwitchover } from './switchover.ts';
-import { describeFallback, isBlockedByProxy } from './sync-proxy.ts';
 
 /**
  * A primary counts as silent when neither the operator nor the replicas have heard from it for this

@@ -83,7 +83,7 @@ export interface Failover extends Base {
   /** The old primary still works, and must be closed gracefully first. */
   readonly drain: boolean;
   /**
-   * The members to fence, all of which respond to the operator. If `drain` is set, `act/look.ts`
+   * The members to fence, all of which respond to the operator. If `drain` is set, `act/poll-quorum.ts`
    * adds the old primary to this list.
    */
   readonly fence: readonly string[];

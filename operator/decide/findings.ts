@@ -1,6 +1,6 @@
 import { UNSAFE_ROLE } from '../../common/names.ts';
 import type { Decision } from './decision.ts';
-import { describeFileErrors, hasFileErrors } from './disk.ts';
+import { describeFileErrors, hasFileErrors } from './failover/disk.ts';
 import type { Inspection } from './inspection.ts';
 import {
   responding,
@@ -8,7 +8,7 @@ import {
   type MemberObservation,
   type MemberStatus,
 } from './observation.ts';
-import { isHeld } from './unlogged.ts';
+import { isHeld } from './repair/unlogged.ts';
 
 /** The maximum number of tables or grants that one status message lists by name. */
 const SHOWN = 5;

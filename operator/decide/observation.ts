@@ -3,8 +3,8 @@ import type { Durability } from '../../common/mysql/durability.ts';
 import type { Endpoint } from '../../common/mysql/members.ts';
 import type { SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
 import type { UnloggedMark } from '../../common/mysql/unlogged-mark.ts';
+import type { WriterCheck } from './failover/writers.ts';
 import type { Inspection } from './inspection.ts';
-import type { WriterCheck } from './writers.ts';
 
 /** The only row of `holdfast_operator.epoch`: the last promotion that this member has applied. */
 export interface EpochRow {

@@ -2,6 +2,7 @@ import { contains } from '../../common/gtid/set.ts';
 import { acknowledgments, quorum } from '../../common/mysql/members.ts';
 import { ACCEPT_LOSS } from './decision.ts';
 import { highestRow } from './epoch.ts';
+import { whyNoWitnesses, witnessesAmong } from './failover/witness.ts';
 import {
   responding,
   everything,
@@ -9,7 +10,6 @@ import {
   type ReachableMember,
   type MemberObservation,
 } from './observation.ts';
-import { whyNoWitnesses, witnessesAmong } from './witness.ts';
 
 /**
  * Whether a member counts toward a quorum, because it can be trusted to still have every commit

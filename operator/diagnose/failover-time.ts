@@ -1,8 +1,8 @@
 import { quorum } from '../../common/mysql/members.ts';
+import { witnessesAmong } from '../decide/failover/witness.ts';
 import { responding, type MemberObservation } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
 import { servingPrimary } from '../decide/roles.ts';
-import { witnessesAmong } from '../decide/witness.ts';
 import type { Diagnosis } from './diagnosis.ts';
 
 /** The typical duration of a failover without lag. */

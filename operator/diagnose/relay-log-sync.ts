@@ -1,7 +1,7 @@
 import { count, subtract, type GtidSet } from '../../common/gtid/set.ts';
 import type { SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
 import { responding, type MemberObservation } from '../decide/observation.ts';
-import { describeFallback } from '../decide/sync-proxy.ts';
+import { describeFallback } from '../decide/repair/sync-proxy.ts';
 
 /** The number of samples that are kept. Under constant writes, they cover about a minute. */
 const MAX_SAMPLES = 60;

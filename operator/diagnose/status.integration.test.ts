@@ -7,7 +7,7 @@ import type { Connection } from 'mysql2/promise';
 import { cluster, operator } from '../../testing/fixtures/operator/shared-cluster.ts';
 import { takeDown, waitUntilHealthy } from '../../testing/harness/cluster.ts';
 import { untilState } from '../../testing/harness/replication.ts';
-import { errantPromiserOf } from '../mysql/status.ts';
+import { errantPromiserOf } from '../mysql/status/status.ts';
 import { clientOf } from '../testing/status.ts';
 import type { MemberView, OperatorView } from '../view.ts';
 

@@ -1,6 +1,6 @@
 import { DATABASE } from '../../common/names.ts';
-import { VOLUME } from '../mysql/disk-space.ts';
 import { errnoOf, type AdminSession, type Row } from '../mysql/session.ts';
+import { VOLUME } from '../mysql/status/disk-space.ts';
 import {
   COMMIT_STATES,
   NAMED_LOCKS,

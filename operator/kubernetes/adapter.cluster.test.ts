@@ -9,12 +9,12 @@ import { SECRET_KEYS } from '../../common/security/secrets.ts';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
 import { operatorConfig } from '../config.ts';
 import { type Host, CLOCK, startOperator, type Operator } from '../operator.ts';
-import { CertificateReconciler } from './certificate.ts';
-import { openKubernetes } from './host.ts';
-import { replacePod } from './replace.ts';
-import { ensureSecret } from './secret.ts';
+import { openKubernetes } from './platform.ts';
+import { CertificateReconciler } from './secrets/certificate.ts';
+import { ensureSecret } from './secrets/secret.ts';
 import { State } from './state.ts';
 import { accountApi, makeNamespace, type TestNamespace } from './testing/cluster.ts';
+import { replacePod } from './workloads/replace.ts';
 
 const LIMIT = { timeout: 60_000 };
 /** Nothing listens at these addresses: the tests cover only the Kubernetes side. */

@@ -1,12 +1,12 @@
 import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
 
 /*
- * The command-line syntax that release 0.1.0 documented for order.ts, the script that sends
+ * The command-line syntax that release 0.1.0 documented for send-command.ts, the script that sends
  * requests to the operator. This compatibility code runs in the operator's pod, and the container
  * image has no CLI, so the code cannot be in cli/compat/.
  */
 
-export const USAGE = `Usage: node operator/kubernetes/order.ts COMMAND, in the pod of the active operator
+export const USAGE = `Usage: node operator/kubernetes/send-command.ts COMMAND, in the pod of the active operator
   status                         print the operator's status as JSON
   switchover [MEMBER]            make another member the primary
   pause, resume                  suspend or resume automatic failover and repair

@@ -10,11 +10,11 @@ import {
   USERS,
 } from '../../common/names.ts';
 import { hasAppliedAll, type MemberStatus, type SyncProxy } from '../decide/observation.ts';
-import { MAX_CRASHES, MAX_CRASHES_IN_FAILOVER, prepareStart } from './applier-crashes.ts';
 import { createEpochTable, moveEpochRow, writeEpochRow } from './epoch-row.ts';
-import type { MemberLock } from './member-lock.ts';
+import type { MemberLock } from './locks/member-lock.ts';
 import { errnoOf, type Login, type OpenSession, type Row, type AdminSession } from './session.ts';
-import { askStatus, errantPromiserOf, GIVEN_UP, WROTE } from './status.ts';
+import { MAX_CRASHES, MAX_CRASHES_IN_FAILOVER, prepareStart } from './status/applier-crashes.ts';
+import { askStatus, errantPromiserOf, GIVEN_UP, WROTE } from './status/status.ts';
 import { RESTORE_STRICT_MODE, SUSPEND_STRICT_MODE } from './strict-mode.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { RECEIVED_SYNC_PERIOD, RECEIVED_TRACE_LEVEL } from '../../common/mysql/durability.ts';
 import type { MemberStatus } from '../decide/observation.ts';
-import type { RawStatus } from './raw-status.ts';
+import type { RawStatus } from './status/raw-status.ts';
 
 /*
  * A replica may skip relay log syncs only while it has a recorded guarantor. The guarantor is the

@@ -1,7 +1,7 @@
 import { decodeHead } from '../../common/binlog/transaction-head.ts';
 import { KILL_REQUEST_FILE } from '../../common/mysql/kill-request.ts';
 import { USERS } from '../../common/names.ts';
-import type { BinlogTail, RewindOrder } from '../decide/rewind.ts';
+import type { BinlogTail, RewindOrder } from '../decide/repair/rewind.ts';
 import type { MemberControl } from './control.ts';
 
 /*

@@ -6,7 +6,7 @@ import { waitFor } from '../../drills/harness/wait.ts';
 import { openReplication } from '../../testing/harness/replication.ts';
 import { startMembers } from '../../testing/harness/servers.ts';
 import { DeadlineError, openSession, SessionError } from './session.ts';
-import { askStatus } from './status.ts';
+import { askStatus } from './status/status.ts';
 
 const LIMIT = { timeout: 60_000 };
 const servers = await startMembers({ count: 1 });

@@ -1,8 +1,8 @@
 import { isSameEndpoint, type Endpoint, type MemberAddress } from '../../common/mysql/members.ts';
 import { USERS } from '../../common/names.ts';
 import { hasAppliedAll, type MemberStatus } from '../decide/observation.ts';
+import { mayHaveGap, wantsProxy } from '../decide/repair/sync-proxy.ts';
 import { follows } from '../decide/roles.ts';
-import { mayHaveGap, wantsProxy } from '../decide/sync-proxy.ts';
 import type { MemberControl } from './control.ts';
 import { recordGuarantor } from './durability.ts';
 import { replicationTls } from './session.ts';

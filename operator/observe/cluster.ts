@@ -1,8 +1,9 @@
 import { Latency } from '../../common/mysql-client/topology/latency.ts';
 import { quorum } from '../../common/mysql/members.ts';
 import { SILENCE_MS } from '../decide/decide.ts';
-import { needsDiskProbe } from '../decide/disk.ts';
 import { highestRow, isRowPending } from '../decide/epoch.ts';
+import { needsDiskProbe } from '../decide/failover/disk.ts';
+import { isBusy } from '../decide/failover/overload.ts';
 import type { Inspection } from '../decide/inspection.ts';
 import {
   responding,
@@ -11,7 +12,6 @@ import {
   type ReachableMember,
   type SyncProxy,
 } from '../decide/observation.ts';
-import { isBusy } from '../decide/overload.ts';
 import { isClosed, lastPrimary, servingPrimary } from '../decide/roles.ts';
 import type { Login, OpenSession } from '../mysql/session.ts';
 import type { Clock, MemberNotice, Platform } from '../ports.ts';

@@ -1,9 +1,14 @@
 import { EMPTY_GTID_SET, sameGtidSet, type GtidSet } from '../../common/gtid/set.ts';
 import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { DiskWait } from '../decide/observation.ts';
-import { PAGE_IO_STATEMENT, readPageIo, readWaits, WAITS_STATEMENT } from '../mysql/file-io.ts';
 import { adminSession, type Access } from '../mysql/poller.ts';
 import type { AdminSession } from '../mysql/session.ts';
+import {
+  PAGE_IO_STATEMENT,
+  readPageIo,
+  readWaits,
+  WAITS_STATEMENT,
+} from '../mysql/status/file-io.ts';
 import { PendingPages, PendingSteps } from './unmeasured-io.ts';
 
 /** How long a suspicion must last before the first sample, and the interval between samples, ms. */

@@ -1,5 +1,5 @@
 import { intersection, subtract, type GtidSet } from '../../common/gtid/set.ts';
-import { withoutPending } from '../decide/compare.ts';
+import { withoutPending } from '../decide/repair/compare.ts';
 import type { MemberWatcher } from './watcher.ts';
 
 type Polled = Pick<MemberWatcher, 'member' | 'status' | 'times'>;

@@ -1,6 +1,6 @@
 import { count, sameGtidSet, subtract } from '../../common/gtid/set.ts';
-import { isReceiving } from '../decide/backlog.ts';
 import type { MemberObservation, MemberStatus } from '../decide/observation.ts';
+import { isReceiving } from '../decide/repair/backlog.ts';
 
 /** The assumed sync throughput of a slow disk, in bytes per ms (10 MB/s). */
 const SLOWEST_SYNC = 10_000;

@@ -1,8 +1,8 @@
 import type { Inspection } from '../decide/inspection.ts';
 import type { FileCheck } from '../decide/observation.ts';
-import { checkFiles } from '../mysql/file-check.ts';
-import { readCatalog, readVariables } from '../mysql/inspection.ts';
 import type { AdminSession } from '../mysql/session.ts';
+import { checkFiles } from '../mysql/status/file-check.ts';
+import { readCatalog, readVariables } from '../mysql/status/inspection.ts';
 import { RESTING_MS } from './pace.ts';
 import type { WatcherOptions } from './watcher.ts';
 

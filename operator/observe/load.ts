@@ -1,10 +1,10 @@
 import type { MemberAddress } from '../../common/mysql/members.ts';
+import { isBusy } from '../decide/failover/overload.ts';
 import type { Load } from '../decide/observation.ts';
-import { isBusy } from '../decide/overload.ts';
-import { VOLUME_STATEMENT } from '../mysql/disk-space.ts';
-import { LOAD_STATEMENT, readLoad } from '../mysql/load.ts';
 import { adminSession, type Access } from '../mysql/poller.ts';
 import type { AdminSession } from '../mysql/session.ts';
+import { VOLUME_STATEMENT } from '../mysql/status/disk-space.ts';
+import { LOAD_STATEMENT, readLoad } from '../mysql/status/load.ts';
 import type { Platform } from '../ports.ts';
 
 /** The minimum interval between samples: CALM_MS normally, SUSPECT_MS while the primary is slow. */

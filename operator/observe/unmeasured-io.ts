@@ -1,4 +1,4 @@
-import type { FileStep, IoCounters } from '../mysql/file-io.ts';
+import type { FileStep, IoCounters } from '../mysql/status/file-io.ts';
 
 /* Times the file operations that the Performance Schema does not show, from successive samples. */
 

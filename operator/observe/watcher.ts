@@ -2,8 +2,6 @@ import { Latency } from '../../common/mysql-client/topology/latency.ts';
 import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { ProxyRoute } from '../../common/mysql/sync-proxy.ts';
 import type { Contact, MemberStatus } from '../decide/observation.ts';
-import { isDiskFull, syncsWithoutCommits } from '../mysql/full-disk.ts';
-import { WAS_RESET, wasResetBetween } from '../mysql/gap.ts';
 import {
   codeOf,
   errnoOf,
@@ -12,7 +10,9 @@ import {
   type Row,
   type AdminSession,
 } from '../mysql/session.ts';
-import { askStatus } from '../mysql/status.ts';
+import { isDiskFull, syncsWithoutCommits } from '../mysql/status/full-disk.ts';
+import { WAS_RESET, wasResetBetween } from '../mysql/status/gap.ts';
+import { askStatus } from '../mysql/status/status.ts';
 import type { Clock, SyncProxyAccess } from '../ports.ts';
 import { untilExitReported } from './exit.ts';
 

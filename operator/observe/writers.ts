@@ -1,9 +1,14 @@
 import { EMPTY_GTID_SET, type GtidSet } from '../../common/gtid/set.ts';
 import { controlOf, type Context } from '../act/context.ts';
+import {
+  describeWriters,
+  longAmong,
+  type Writer,
+  type WriterCheck,
+} from '../decide/failover/writers.ts';
 import { responding, type ClusterObservation } from '../decide/observation.ts';
 import { servingPrimary } from '../decide/roles.ts';
-import { describeWriters, longAmong, type Writer, type WriterCheck } from '../decide/writers.ts';
-import { readWriters, WRITERS_POLL_MS } from '../mysql/writers.ts';
+import { readWriters, WRITERS_POLL_MS } from '../mysql/status/writers.ts';
 
 /** An older sample does not permit a switchover, ms. */
 const FRESH_MS = 1000;

@@ -16,7 +16,7 @@ import {
 } from '../../common/deployment/custom-resource.ts';
 import { NEVER_DELETED } from '../../common/deployment/gitops.ts';
 import { APP, LABELS } from '../../common/deployment/kubernetes.ts';
-import { SHARD_OF_LABEL } from '../../common/deployment/shards.ts';
+import { SHARD_OF_LABEL } from '../../common/deployment/shard-names.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import {
   CONTROLLER_POLICY,

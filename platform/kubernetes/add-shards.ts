@@ -2,13 +2,17 @@ import { isDeepStrictEqual } from 'node:util';
 import type { V1Container, V1Deployment } from '@kubernetes/client-node';
 import { manifestsOf } from '../../charts-ts/synth.ts';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
-import { SHARD_OF_LABEL, furtherShards, shardNamespace } from '../../common/deployment/shards.ts';
+import {
+  SHARD_OF_LABEL,
+  furtherShards,
+  shardNamespace,
+} from '../../common/deployment/shard-names.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { run, type RunError } from '../../common/system/run.ts';
 import { checkGrowth } from '../maintenance/shards/next.ts';
 import { installedSettings } from './installed-settings.ts';
-import { installedShards } from './shards.ts';
+import { installedShards } from './shard-count.ts';
 
 const APPLY_MS = 600_000;
 

@@ -1,12 +1,12 @@
 import type { Settings } from '../../common/config/settings.ts';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
-import { shardNamespace } from '../../common/deployment/shards.ts';
+import { shardNamespace } from '../../common/deployment/shard-names.ts';
 import { NotRunningError, Problem } from '../../common/errors/problem.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { UsageError } from '../../common/terminal/command.ts';
 import { annotationOf, HELD, imageOf, isUpgrading, type Members } from './installation/releases.ts';
 import { installedSettings } from './installed-settings.ts';
-import { installedShards, parentOf } from './shards.ts';
+import { installedShards, parentOf } from './shard-count.ts';
 
 /**
  * Returns why the shards' MySQL images rule out an adoption, with the remedy.

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ApiError, type Api, type Call } from '../../common/kubernetes-client/api.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
-import { checkUninstall } from './uninstall.ts';
+import { checkUninstall } from './uninstall/uninstall.ts';
 
 /** A client that gets these responses for the resource and for discovery. A number is an error. */
 function kubeWith(resource: object | number, discovery: object | number = {}): Kube {

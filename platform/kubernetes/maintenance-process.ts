@@ -3,7 +3,7 @@
  *
  * While it holds the Lease (installation/lease.ts), it runs the reconciler (platform/maintenance/) with the
  * Kubernetes adapter (installation/), reconciles the Secrets of shards and databases
- * (installation/keep.ts), and supervises the follower of a migration (data/migrate/). At rest, these loops
+ * (kubernetes/installation/secret-loops.ts), and supervises the follower of a migration (data/migrate/). At rest, these loops
  * sleep until an object changes (installation/watches.ts).
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -19,8 +19,8 @@ import { Reconciler } from '../maintenance/reconciler.ts';
 import { startFollower } from './installation/follower.ts';
 import { IMAGE_GUARD, imageGuard } from './installation/image-guard.ts';
 import { kubernetesInstallation } from './installation/index.ts';
-import { keepDatabases, keepShards, pendingWithoutLease } from './installation/keep.ts';
 import { Leadership } from './installation/lease.ts';
+import { keepDatabases, keepShards, pendingWithoutLease } from './installation/secret-loops.ts';
 import { loginStore, recordStore } from './installation/stores.ts';
 import { RESYNC_MS, Watches } from './installation/watches.ts';
 

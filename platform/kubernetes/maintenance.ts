@@ -1,6 +1,6 @@
 import { DEFAULTS } from '../../common/config/settings.ts';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
-import { SHARD_OF_LABEL } from '../../common/deployment/shards.ts';
+import { SHARD_OF_LABEL } from '../../common/deployment/shard-names.ts';
 import { NotRunningError, Problem } from '../../common/errors/problem.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { UsageError } from '../../common/terminal/command.ts';

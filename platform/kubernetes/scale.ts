@@ -4,17 +4,17 @@ import { needsApi } from '../../common/deployment/database-only.ts';
 import { EDGE_NODE_LABEL, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { NotRunningError, Problem } from '../../common/errors/problem.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
-import { replicasOf } from '../../operator/kubernetes/counts.ts';
+import { replicasOf } from '../../operator/kubernetes/workloads/counts.ts';
 import { refusal } from '../maintenance/request.ts';
 import { whyNotEdges, whyNotSentinels } from '../maintenance/scale/placement.ts';
 import { requestCounts } from '../maintenance/scale/request.ts';
-import { ignoreForbidden } from './forbidden.ts';
+import { ignoreForbidden } from './access/forbidden.ts';
 import { findResource } from './holdfast-resource.ts';
 import { kubernetesTiers, resourceOf } from './installation/scale.ts';
 import { kubernetesRecord } from './maintenance.ts';
 import type { Node } from './objects.ts';
 import { usableFor } from './placement.ts';
-import { installedShards } from './shards.ts';
+import { installedShards } from './shard-count.ts';
 
 /* The CLI's side of `holdfast scale`. It runs with the user's RBAC permissions. */
 

@@ -9,7 +9,7 @@ import { runInline } from '../maintenance/inline.ts';
 import { addShards } from '../maintenance/shards/operation.ts';
 import { DECLARED } from './installation/declared.ts';
 import { kubernetesInstallation } from './installation/index.ts';
-import { keepDatabases, keepShards, repeat } from './installation/keep.ts';
+import { keepDatabases, keepShards, repeat } from './installation/secret-loops.ts';
 
 const kube = new Kube(process.env['POD_NAMESPACE'] ?? '');
 const installation = kubernetesInstallation(kube);

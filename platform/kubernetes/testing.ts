@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import tls from 'node:tls';
-import type { Forwards } from './forwards.ts';
+import type { Forwards } from './access/forwards.ts';
 
 /** The SHA-256 fingerprint of the certificate that a server in a pod presents to new clients. */
 export async function servedCertificate(

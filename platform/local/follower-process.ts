@@ -3,7 +3,7 @@
  * (data/migrate/). It rereads the cluster's password for each connection.
  */
 import { serveFollower } from '../../data/migrate/process/serve.ts';
-import { localDatabases } from './databases/home.ts';
+import { localDatabases } from './databases/adapter.ts';
 import { loginFile } from './stack/file-store.ts';
 
 const { FOLLOWER_DATA: dataDir = '', FOLLOWER_PORT: port } = process.env;

@@ -3,9 +3,9 @@ import type { Store } from '../../common/deployment/store.ts';
 import type { MemberProgress } from '../../common/health/member-progress.ts';
 import type { Logins } from '../../data/migrate/state.ts';
 import type { OperatorView } from '../../operator/view.ts';
-import type { Databases } from './databases/home.ts';
+import type { Databases } from './databases/adapter.ts';
 import type { Tiers } from './scale/tiers.ts';
-import type { Shards } from './shards/shards.ts';
+import type { Shards } from './shards/adapter.ts';
 
 /**
  * The platform adapter for maintenance operations on one shard. Every change must be idempotent,

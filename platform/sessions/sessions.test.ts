@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import type { ClientSession } from '../../common/deployment/sessions-api.ts';
 import type { Activity } from '../../operator/diagnose/sample.ts';
-import { responseIn } from '../kubernetes/sessions.ts';
+import { responseIn } from '../kubernetes/status/sessions.ts';
 import { gatherSessions, type GatewaySource } from './gather.ts';
 import { sessionLines } from './lines.ts';
 import type { SessionsView } from './view.ts';

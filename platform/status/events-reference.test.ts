@@ -7,7 +7,7 @@ import { KEPT } from '../../common/history/retention.ts';
 import { VIRTUAL_IP_EVENTS } from '../../common/servers/keepalived/status.ts';
 import { BACKUP_EVENTS } from '../../data/backup/events.ts';
 import { EVENT_CODES } from '../../operator/event-codes.ts';
-import { CODE_LABEL } from '../../operator/kubernetes/events.ts';
+import { CODE_LABEL } from '../../operator/kubernetes/events/events.ts';
 import { SUPERVISOR_EVENTS } from '../local/supervisor/events.ts';
 
 const PAGE = join(import.meta.dirname, '../../docs/reference/events.md');

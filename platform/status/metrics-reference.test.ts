@@ -9,7 +9,7 @@ import { PORTS } from '../../common/deployment/kubernetes.ts';
 import { virtualIpMetrics } from '../../common/servers/keepalived/http.ts';
 import { backupMetrics } from '../../data/backup/metrics.ts';
 import { migrationMetrics } from '../../data/migrate/process/metrics.ts';
-import { createMetrics as gatewayMetrics } from '../../gateway/metrics.ts';
+import { createMetrics as gatewayMetrics } from '../../gateway/monitoring/metrics.ts';
 import { createMetrics as operatorMetrics } from '../../operator/metrics.ts';
 import * as service from '../../service/metrics.ts';
 import { portsFrom } from '../local/stack/layout.ts';

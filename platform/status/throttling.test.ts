@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
-import { createMetrics } from '../../gateway/metrics.ts';
+import { createMetrics } from '../../gateway/monitoring/metrics.ts';
 import { statusLines } from './status-lines.ts';
 import { throttlingIn } from './throttling.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Weakness } from './testing/mysql-model.ts';
-import { play } from './testing/world.ts';
+import { play } from './testing/simulation.ts';
 
 // Simulates three processes with the real Feed, Reader and Pages in virtual time, against models of
 // MySQL and Redis with exaggerated faults. Each run (a "world") is determined by its seed.

@@ -6,8 +6,8 @@ import type { Endpoint } from '../../common/mysql/members.ts';
 import { REDIS_KEYS, REDIS_MASTER, USERS } from '../../common/names.ts';
 import type { ServiceConfig } from '../config.ts';
 import { addressOf, followAddresses } from './discovery.ts';
+import { shardOf } from './key-sharding.ts';
 import type { PageStore } from './pages.ts';
-import { shardOf } from './shards.ts';
 
 /**
  * The prefix of every Redis key. The number is the version of the entry format, so releases with

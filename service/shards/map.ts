@@ -1,4 +1,4 @@
-import { shardOf } from '../cache/shards.ts';
+import { shardOf } from '../cache/key-sharding.ts';
 
 /*
  * Maps ids and idempotency keys to shards. Adding shard T takes T handovers: each of the shards 0

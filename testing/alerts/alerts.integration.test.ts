@@ -10,7 +10,7 @@ import { resolveSettings } from '../../common/config/settings.ts';
 import { DRILL_LOAD, slowed } from '../../drills/api/load/load.ts';
 import type { Figures } from '../../drills/api/load/requests.ts';
 import { Disks } from '../../drills/harness/disks.ts';
-import { OwnStack } from '../../drills/stack/own.ts';
+import { OwnStack } from '../../drills/stack/temporary-stack.ts';
 import { underLoad } from '../../drills/testing/under-load.ts';
 import { localScrapeConfig } from '../../platform/local/scrape.ts';
 import { startPrometheus, type Prometheus } from '../fixtures/prometheus.ts';

@@ -2,13 +2,13 @@ import { rmSync } from 'node:fs';
 import { escape } from 'mysql2';
 import { DATABASE, USERS } from '../../common/names.ts';
 import { assemble } from '../../operator/assemble.ts';
-import type { RawStatus } from '../../operator/mysql/raw-status.ts';
 import { openSession, type Login, type AdminSession } from '../../operator/mysql/session.ts';
+import type { RawStatus } from '../../operator/mysql/status/raw-status.ts';
 import {
   rawStatusIn,
   STATUS_STATEMENT,
   STATUS_STATEMENT_WITHOUT_ROW,
-} from '../../operator/mysql/status.ts';
+} from '../../operator/mysql/status/status.ts';
 import { CLOCK } from '../../operator/operator.ts';
 import { purgeBinlogs, startCluster, type TestCluster, writeInto } from '../harness/cluster.ts';
 import type { TestMember } from '../harness/servers.ts';

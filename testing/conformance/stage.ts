@@ -1,7 +1,7 @@
 import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { Context } from '../../operator/act/context.ts';
-import type { RawStatus } from '../../operator/mysql/raw-status.ts';
 import type { Login, OpenSession, AdminSession } from '../../operator/mysql/session.ts';
+import type { RawStatus } from '../../operator/mysql/status/raw-status.ts';
 import { NO_NOTICE, type Platform } from '../../operator/ports.ts';
 
 /** Three members, real or simulated, that are controlled through the operator's own code. */

@@ -6,7 +6,7 @@ import {
   union,
   type GtidSet,
 } from '../../common/gtid/set.ts';
-import type { RawStatus } from '../../operator/mysql/raw-status.ts';
+import type { RawStatus } from '../../operator/mysql/status/raw-status.ts';
 import type { Stage } from './stage.ts';
 
 /** A member's observable state, with UUIDs and hosts replaced by stable names. */

@@ -4,7 +4,7 @@ import { say, untilInterrupted } from '../../drills/command.ts';
 import { runDrills } from '../../drills/main.ts';
 import type { DrillOptions } from '../../drills/options.ts';
 import { figuresOf } from '../../drills/results.ts';
-import { OwnStack } from '../../drills/stack/own.ts';
+import { OwnStack } from '../../drills/stack/temporary-stack.ts';
 import { measureFootprint } from '../../platform/local/commands/footprint.ts';
 import {
   circumstancesNow,

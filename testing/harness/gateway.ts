@@ -13,9 +13,9 @@ import type { MemberSettings } from '../../common/servers/mysql/settings.ts';
 import { freePorts } from '../../drills/harness/ports.ts';
 import { connectSql } from '../../drills/harness/sql.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { gatewayOf as indexOf } from '../../gateway/connection-id.ts';
+import { gatewayOf as indexOf } from '../../gateway/listener/connection-id.ts';
+import { ordersOf } from '../../operator/commands.ts';
 import type { Operator } from '../../operator/operator.ts';
-import { ordersOf } from '../../operator/orders.ts';
 import { configureGateway } from '../../platform/local/gateway/settings.ts';
 import { anotherPrimary, startCluster, waitUntilHealthy, type TestCluster } from './cluster.ts';
 import { temporaryDirectory } from './directory.ts';
@@ -74,7 +74,10 @@ export class GatewayBed {
     await bed.asRoot(`CREATE DATABASE shop; CREATE USER shop IDENTIFIED BY '${SHOP.password}';
       GRANT ALL ON shop.* TO shop`);
     const env = { MYSQL_OPERATOR_PASSWORD: TEST_PASSWORDS.operator };
-    const [code] = await once(bed.#spawn(programPath('gateway/install-process.ts'), env), 'exit');
+    const [code] = await once(
+      bed.#spawn(programPath('gateway/procedures/install-process.ts'), env),
+      'exit',
+    );
     if (code !== 0) throw new Error('Installing the procedures failed');
     return bed;
   }

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { kubectl, removeNamespace } from '../../charts-ts/testing/namespace.ts';
 import { CONTROLLER, resourcePath } from '../../common/deployment/custom-resource.ts';
-import { SHARD_OF_LABEL } from '../../common/deployment/shards.ts';
+import { SHARD_OF_LABEL } from '../../common/deployment/shard-names.ts';
 import { ROOT } from '../../common/paths.ts';
 import { runProgram } from '../../drills/kubernetes/kubectl.ts';
 import type { Condition, Resource } from '../../platform/kubernetes/controller/resource.ts';

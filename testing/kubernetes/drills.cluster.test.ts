@@ -9,7 +9,7 @@ import {
 import { waitFor } from '../../drills/harness/wait.ts';
 import { problemsOfMembers } from '../../drills/stack/health.ts';
 import type { OperatorView } from '../../operator/view.ts';
-import { Forwards } from '../../platform/kubernetes/forwards.ts';
+import { Forwards } from '../../platform/kubernetes/access/forwards.ts';
 import { servedCertificate } from '../../platform/kubernetes/testing.ts';
 import { startLoad } from '../../service/testing/load.ts';
 import { slowTest } from '../tiers.ts';

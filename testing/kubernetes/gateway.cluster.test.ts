@@ -3,7 +3,7 @@ import { podNames } from '../../common/deployment/kubernetes.ts';
 import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
 import { EPOCH_TABLE } from '../../common/names.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { kubernetesStack } from '../../platform/kubernetes/running-stack.ts';
+import { kubernetesStack } from '../../platform/kubernetes/status/running-stack.ts';
 import { slowTest } from '../tiers.ts';
 import type { Failure } from './fixtures/application-process.ts';
 import { Application } from './fixtures/application.ts';

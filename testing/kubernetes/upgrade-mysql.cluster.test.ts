@@ -5,7 +5,7 @@ import { backupSecret, startS3Pod } from '../../data/backup/testing/s3-pod.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { Cluster } from '../../drills/kubernetes/cluster.ts';
 import { valueOn } from '../../drills/stack/table.ts';
-import { signalServer, SERVERS } from '../../platform/kubernetes/processes.ts';
+import { signalServer, SERVERS } from '../../platform/kubernetes/status/processes.ts';
 import { slowTest } from '../tiers.ts';
 import { CHILDREN, UpgradeTest } from '../upgrade/fixtures.ts';
 import { IMAGE, Installation, URLS } from './fixtures/installation.ts';

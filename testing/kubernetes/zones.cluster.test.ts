@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { zonesOf } from '../../drills/kubernetes/zones.ts';
 import { podsOf } from '../../platform/kubernetes/objects.ts';
-import { kubernetesStack } from '../../platform/kubernetes/running-stack.ts';
+import { kubernetesStack } from '../../platform/kubernetes/status/running-stack.ts';
 import { slowTest } from '../tiers.ts';
 import { drill, NAMESPACE, missingCommands } from './fixtures/drill.ts';
 import { Installation } from './fixtures/installation.ts';

@@ -10,7 +10,7 @@ import {
 } from '../../dashboard/testing/browser.ts';
 import { applierOn } from '../../data/migrate/access/applier.ts';
 import { clusterServer } from '../../data/migrate/server.ts';
-import { localDatabases } from '../../platform/local/databases/home.ts';
+import { localDatabases } from '../../platform/local/databases/adapter.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
 import { STACK_OPTIONS, startStack, TestBed } from './fixtures/test-bed.ts';
 

@@ -17,7 +17,7 @@ const leavesUnappliedIf = (condition: string): Edit[] => [
     '!mayHaveGap(status, control.syncProxy?.state)',
     condition.replace('PROXY', 'control.syncProxy?.state'),
   ),
-  editOf('operator/decide/sync-proxy')(
+  editOf('operator/decide/repair/sync-proxy')(
     'const mayLeave =',
     `const mayLeave = ${condition.replace('PROXY', 'syncProxy')} ||`,
   ),
@@ -69,7 +69,7 @@ export const GROUP_SYNC_MUTANTS = [
     name: 'fence-hides-a-gap',
     scenario: 'unreported-gap-in-a-failover',
     rule: 'A fenced replica may have used its proxy.',
-    edits: [editOf('operator/decide/sync-proxy')('receiver.host === FENCED_HOST', 'false')],
+    edits: [editOf('operator/decide/repair/sync-proxy')('receiver.host === FENCED_HOST', 'false')],
   },
   {
     name: 'no-read-back',
@@ -100,19 +100,19 @@ export const GROUP_SYNC_MUTANTS = [
     name: 'reroute-drops-relay-log',
     scenario: 'applier-stops-in-a-return',
     rule: 'A route changes only while the applier runs, or has applied everything.',
-    edits: [editOf('operator/act/reroute')('!hasAppliedAll(stopped) &&', 'false &&')],
+    edits: [editOf('operator/act/repair/reroute')('!hasAppliedAll(stopped) &&', 'false &&')],
   },
   {
     name: 'unsynced-counts-as-copy',
     scenario: 'unsynced-copy',
     rule: 'A relay log is synced before a wipe relies on it.',
-    edits: [editOf('operator/act/durable-copies')('await control.flushRelayLog();', '')],
+    edits: [editOf('operator/act/repair/durable-copies')('await control.flushRelayLog();', '')],
   },
   {
     name: 'both-try-their-proxies',
     scenario: 'return-to-stalled-proxies',
     rule: 'One replica stays connected while the other tries its proxy.',
-    edits: [editOf('operator/decide/sync-proxy')('mayTryProxy(member, members)', 'true')],
+    edits: [editOf('operator/decide/repair/sync-proxy')('mayTryProxy(member, members)', 'true')],
   },
   {
     name: 'unfinished-commit-is-errant',

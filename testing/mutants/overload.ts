@@ -1,7 +1,7 @@
 import type { Edit } from '../simulation/mutate.ts';
 
 const without = (find: string, replace: string): readonly Edit[] => [
-  { file: 'operator/decide/overload.ts', find, replace },
+  { file: 'operator/decide/failover/overload.ts', find, replace },
 ];
 
 export const OVERLOAD_MUTANTS = [

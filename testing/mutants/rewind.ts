@@ -8,7 +8,7 @@ import type { Edit } from '../simulation/mutate.ts';
 const editOf =
   (file: string) =>
   (find: string, replace: string): Edit => ({ file, find, replace });
-const decision = editOf('operator/decide/rewind.ts');
+const decision = editOf('operator/decide/repair/rewind.ts');
 const script = editOf('testing/simulation/mysql/rewind.ts');
 
 export const REWIND_MUTANTS = [
@@ -54,7 +54,7 @@ export const REWIND_MUTANTS = [
     name: 'rewind-after-demotion',
     scenario: 'rewound-after-partition',
     rule: 'An old primary with hung commits is killed, not demoted.',
-    edits: [editOf('operator/act/repairs.ts')('await killIfHung(context, member)', 'false')],
+    edits: [editOf('operator/act/repair/repairs.ts')('await killIfHung(context, member)', 'false')],
   },
   {
     name: 'rewind-reuses-gtids',
@@ -67,7 +67,7 @@ export const REWIND_MUTANTS = [
     scenario: 'wrong-cut',
     rule: 'The GTID comparison also finds transactions that were cut from the log but remain in the data.',
     edits: [
-      editOf('operator/decide/compare.ts')(
+      editOf('operator/decide/repair/compare.ts')(
         'subtract(own, primary.executed)',
         'subtract(subtract(own, member.purged), primary.executed)',
       ),

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PATH } from '../../common/names.ts';
 import { signalGroup } from '../../common/system/processes.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { askRedis } from '../../platform/local/redis/ask.ts';
+import { askRedis } from '../../platform/local/redis/client.ts';
 import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { portsFrom } from '../../platform/local/stack/layout.ts';
 import { ask } from '../../service/testing/http.ts';

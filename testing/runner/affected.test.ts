@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { affectedBy } from './affected.ts';
 
-const ESSENTIAL = 'operator/failover.integration.test.ts';
+const ESSENTIAL = 'operator/testing/failover.integration.test.ts';
 const SOURCES = new Map(
   Object.entries({
     'common/text/a.ts': '',

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { argvOf, run } from '../../common/system/run.ts';
 import { mysqldump } from '../../data/import/testing/source.ts';
 import { testPrograms } from '../harness/servers.ts';
-import type { Bed } from './bed.ts';
+import type { Bed } from './test-bed.ts';
 
 /** mysqldump's comment before each table, which also precedes the table's rows and triggers. */
 const SECTION =

@@ -2,7 +2,7 @@ import { qualified } from '../../common/sql/quote.ts';
 import type { Ended } from '../../drills/harness/cli.ts';
 import type { Session } from '../../drills/sql/schemas/generate.ts';
 import { applyToStock } from './apply.ts';
-import type { Bed } from './bed.ts';
+import type { Bed } from './test-bed.ts';
 
 const stemsIn = (text: string): readonly string[] => text.match(/s\d+_(?:t\d|log|view)/g) ?? [];
 

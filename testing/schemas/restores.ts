@@ -4,8 +4,8 @@ import { qualified, quoted } from '../../common/sql/quote.ts';
 import { startPrivateMysqld } from '../../data/backup/private-mysqld.ts';
 import { connectSql } from '../../drills/harness/sql.ts';
 import { testPrograms } from '../harness/servers.ts';
-import type { Bed } from './bed.ts';
 import { type Content, contentOf } from './content.ts';
+import type { Bed } from './test-bed.ts';
 
 /** The stock server's content of each database. */
 export type Expected = ReadonlyMap<string, Content>;

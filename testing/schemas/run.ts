@@ -3,11 +3,11 @@ import type { HistoryEntry } from '../../common/history/entry.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import type { Session } from '../../drills/sql/schemas/generate.ts';
 import { applyToBoth } from './apply.ts';
-import { Bed, MEMBERS } from './bed.ts';
 import type { Content } from './content.ts';
 import { importDatabase } from './import.ts';
 import { migrate } from './migration.ts';
 import { type Expected, restoreDatabase, restoreEverything, restoreTable } from './restores.ts';
+import { Bed, MEMBERS } from './test-bed.ts';
 
 /* Sends schemas through every path on which holdfast copies data, and compares each copy with a stock server. */
 

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after } from 'node:test';
 import { removeNamespace } from '../../charts-ts/testing/namespace.ts';
-import { shardNamespace } from '../../common/deployment/shards.ts';
+import { shardNamespace } from '../../common/deployment/shard-names.ts';
 import { startS3Pod } from '../../data/backup/testing/s3-pod.ts';
 import { Kubectl } from '../../drills/kubernetes/kubectl.ts';
 import { temporaryDirectory } from '../harness/directory.ts';

@@ -1,13 +1,13 @@
 import { isSameLineage } from '../../common/mysql/lineage.ts';
 import { quorum } from '../../common/mysql/members.ts';
 import { Random } from '../../drills/random.ts';
-import { errantPromiserOf } from '../../operator/mysql/status.ts';
+import { errantPromiserOf } from '../../operator/mysql/status/status.ts';
 import { Clients } from './environment/clients.ts';
 import { Faults } from './environment/faults.ts';
 import { startGateways } from './environment/gateways.ts';
 import { N } from './environment/network.ts';
 import { OperatorHost } from './environment/operators.ts';
-import { newWorld, type Tell } from './environment/world.ts';
+import { newWorld, type Tell } from './environment/simulated-system.ts';
 import type { ModelMember, World } from './model.ts';
 import { isRejected } from './mysql/applier.ts';
 import { type Disk, lateWrite } from './mysql/disk.ts';

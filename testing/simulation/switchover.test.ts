@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
-import { ordersOf } from '../../operator/orders.ts';
+import { ordersOf } from '../../operator/commands.ts';
 import { outside, Simulation } from './run.ts';
 import { after, fault, scheduleOf } from './scenarios/scenario.ts';
 import type { Fault } from './schedule.ts';

@@ -50,7 +50,7 @@ test(
   { timeout: 900_000 },
   async () => {
     const edit = {
-      file: 'operator/decide/donor.ts',
+      file: 'operator/decide/repair/donor.ts',
       find: 'isSameSeries(donor, own)',
       replace: 'true',
     };

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { LABELS, podNames, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { DiskFaults } from '../../drills/harness/disk-faults.ts';
-import { findScript, SERVERS, signalServer } from '../../platform/kubernetes/processes.ts';
-import { kubernetesStack } from '../../platform/kubernetes/running-stack.ts';
+import { findScript, SERVERS, signalServer } from '../../platform/kubernetes/status/processes.ts';
+import { kubernetesStack } from '../../platform/kubernetes/status/running-stack.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import { Installation, MYSQL_ONLY } from '../kubernetes/fixtures/installation.ts';
 import { slowTest } from '../tiers.ts';

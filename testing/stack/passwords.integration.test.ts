@@ -6,7 +6,7 @@ import { checkOut, requiring } from '../../cli/compat/testing/release.ts';
 import { writeJson } from '../../common/system/write-json.ts';
 import { runCli, startCli } from '../../drills/harness/cli.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { OwnStack } from '../../drills/stack/own.ts';
+import { OwnStack } from '../../drills/stack/temporary-stack.ts';
 import { underLoad } from '../../drills/testing/under-load.ts';
 import { requireRunning, requireStatus } from '../../platform/local/commands/running.ts';
 import { readSecrets, storedSecrets } from '../../platform/local/stack/data-directory.ts';

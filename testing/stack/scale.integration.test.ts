@@ -16,7 +16,7 @@ import { primaryOf } from '../../drills/stack/table.ts';
 import { OwnStages, type Needs } from '../../drills/stages.ts';
 import { underLoad } from '../../drills/testing/under-load.ts';
 import { tellSupervisor } from '../../platform/local/commands/control.ts';
-import { askRedis, currentMaster } from '../../platform/local/redis/ask.ts';
+import { askRedis, currentMaster } from '../../platform/local/redis/client.ts';
 import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { recordFile } from '../../platform/local/stack/file-store.ts';
 import { membersFrom, pathsIn, portsFrom } from '../../platform/local/stack/layout.ts';

@@ -1,6 +1,6 @@
 import { INSTALL_CLASSIC_HASHING } from './classic-hashing.ts';
-import { DELETE_TEMPORARY_ZONE } from './default-time-zone.ts';
 import { LOAD_FOREIGN_KEYS } from './foreign-keys.ts';
+import { DELETE_TEMPORARY_ZONE } from './time-zones/default-time-zone.ts';
 
 /** Turns off binary logging, and overrides the defaults that `mysql.config` may have changed. */
 const SESSION_SETTINGS =

@@ -37,7 +37,7 @@ const ALWAYS = [
   'performance_schema = ON',
   // For the progress of ALTER TABLE on a replica: see operator/diagnose/take-sample.ts.
   'performance_schema_consumer_events_stages_current = ON',
-  // Lets the operator detect file operations that hang: see operator/mysql/load.ts.
+  // Lets the operator detect file operations that hang: see operator/mysql/status/load.ts.
   'performance_schema_consumer_events_waits_current = ON',
 ];
 

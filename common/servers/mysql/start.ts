@@ -2,7 +2,6 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { diskProblem } from '../../errors/problem.ts';
 import { argvOf } from '../../system/run.ts';
 import { accountStatements, type Passwords } from './accounts.ts';
-import { defaultZoneStatements } from './default-time-zone.ts';
 import { runOnFiles } from './files.ts';
 import { initFile } from './init-file.ts';
 import { initializeMember, type Initialization } from './initialize.ts';
@@ -11,6 +10,7 @@ import { renderOptions } from './options.ts';
 import { releaseReserveForStart, volumeMiBOf } from './reserve.ts';
 import { type Peers, rewindMember } from './rewind.ts';
 import { renderSettings, type MemberSettings } from './settings.ts';
+import { defaultZoneStatements } from './time-zones/default-time-zone.ts';
 
 /** The exit code with which mysqld asks for a restart, after CLONE and RESTART. */
 export const RESTART_CODE = 16;

@@ -16,7 +16,7 @@ import { startProxy } from '../../../testing/harness/sync-proxy.ts';
 import type { SyncProxyReport } from '../../mysql/sync-proxy.ts';
 import { run } from '../../system/run.ts';
 
-/* The proxy between two sockets. operator/group-sync.integration.test.ts runs it with MySQL. */
+/* The proxy between two sockets. operator/testing/group-sync.integration.test.ts runs it with MySQL. */
 
 const TRACED = { skip: NEEDS_STRACE };
 const host = '127.0.0.1';

@@ -5,7 +5,10 @@ import { after, test } from 'node:test';
 import { contains, parseGtidSet } from '../../../common/gtid/set.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
-import { type Fingerprints, differences } from '../../../common/servers/mysql/fingerprints.ts';
+import {
+  type Fingerprints,
+  differences,
+} from '../../../common/servers/mysql/fingerprints/fingerprints.ts';
 import { makeData } from '../../../common/servers/mysql/initialize.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
 import { findRestic } from '../../../platform/local/programs/programs.ts';

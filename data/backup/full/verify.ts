@@ -19,7 +19,7 @@ import {
   listed,
   tableFingerprint,
   tablesOf,
-} from '../../../common/servers/mysql/fingerprints.ts';
+} from '../../../common/servers/mysql/fingerprints/fingerprints.ts';
 import type { Archive } from '../binlogs/archive.ts';
 import type { Follower } from '../binlogs/follow.ts';
 import { type Snapshot, snapshotOf } from '../members/inspect.ts';

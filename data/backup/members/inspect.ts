@@ -13,7 +13,7 @@ import {
   listed,
   tableFingerprint,
   tablesOf,
-} from '../../../common/servers/mysql/fingerprints.ts';
+} from '../../../common/servers/mysql/fingerprints/fingerprints.ts';
 import type { Access } from './members.ts';
 
 /* Read-only queries that inspect all databases of a running member. */

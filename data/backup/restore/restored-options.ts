@@ -7,8 +7,8 @@ import {
   MINOR,
 } from '../../../common/mysql/known-variables.ts';
 import { OPERATOR_DATABASE } from '../../../common/names.ts';
-import { defaultZoneStatements } from '../../../common/servers/mysql/default-time-zone.ts';
 import { renderOptions } from '../../../common/servers/mysql/options.ts';
+import { defaultZoneStatements } from '../../../common/servers/mysql/time-zones/default-time-zone.ts';
 import type { PrivateMysqld } from '../private-mysqld.ts';
 import type { Changed } from '../repository/catalog.ts';
 import { optionOf } from './installation-settings.ts';

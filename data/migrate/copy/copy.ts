@@ -1,4 +1,4 @@
-import { listed } from '../../../common/servers/mysql/fingerprints.ts';
+import { listed } from '../../../common/servers/mysql/fingerprints/fingerprints.ts';
 import { CURSOR } from '../cursor.ts';
 import { Unavailable } from '../errors.ts';
 import type { Direction } from '../server.ts';

@@ -1,4 +1,4 @@
-import { listed } from '../../../common/servers/mysql/fingerprints.ts';
+import { listed } from '../../../common/servers/mysql/fingerprints/fingerprints.ts';
 import { Broken, Rejected } from '../errors.ts';
 import type { MigrationSession } from '../session.ts';
 import { compareDefinitions } from '../snapshot/compare.ts';

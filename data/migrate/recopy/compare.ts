@@ -1,5 +1,5 @@
-import { differences } from '../../../common/servers/mysql/fingerprints.ts';
-import { rowsFingerprint } from '../../../common/servers/mysql/row-fingerprint.ts';
+import { differences } from '../../../common/servers/mysql/fingerprints/fingerprints.ts';
+import { rowsFingerprint } from '../../../common/servers/mysql/fingerprints/row-fingerprint.ts';
 import type { Named } from '../../../common/sql/token-cursor.ts';
 import { Unavailable } from '../errors.ts';
 import type { MigrationSession } from '../session.ts';

@@ -1,5 +1,5 @@
 import { FOLLOW_DATABASE } from '../../../common/names.ts';
-import { differences } from '../../../common/servers/mysql/fingerprints.ts';
+import { differences } from '../../../common/servers/mysql/fingerprints/fingerprints.ts';
 import { literal, literals, qualified } from '../../../common/sql/quote.ts';
 import { Rejected } from '../errors.ts';
 import type { MigrationSession } from '../session.ts';

@@ -1,4 +1,7 @@
-import { type Fingerprints, OBJECTS } from '../../../common/servers/mysql/fingerprints.ts';
+import {
+  type Fingerprints,
+  OBJECTS,
+} from '../../../common/servers/mysql/fingerprints/fingerprints.ts';
 import { literal, literals, qualified, quoted } from '../../../common/sql/quote.ts';
 import type { MigrationSession } from '../session.ts';
 

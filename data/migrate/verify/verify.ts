@@ -1,5 +1,5 @@
-import { listed } from '../../../common/servers/mysql/fingerprints.ts';
-import { rowsFingerprint } from '../../../common/servers/mysql/row-fingerprint.ts';
+import { listed } from '../../../common/servers/mysql/fingerprints/fingerprints.ts';
+import { rowsFingerprint } from '../../../common/servers/mysql/fingerprints/row-fingerprint.ts';
 import { Refused } from '../errors.ts';
 import type { Direction } from '../server.ts';
 import { Snapshot } from '../snapshot/snapshot.ts';

@@ -14,7 +14,7 @@ import {
   verdictOf,
   wrongIn,
 } from './testing.ts';
-import { countsOf } from './wrong.ts';
+import { countsOf } from './violation.ts';
 
 /** Test rows as [id, name, value]. `A1` is row `a` with value 1. */
 const A1 = [7, 'a', 1] as const;

@@ -3,7 +3,7 @@ import { checkOrder } from './linearizable.ts';
 import { operationsIn } from './operations.ts';
 import { checkReads } from './reads.ts';
 import { checkFinal, rowsWritten } from './rows.ts';
-import type { Wrong } from './wrong.ts';
+import type { Wrong } from './violation.ts';
 
 /** The result of checking a history. */
 export interface HistoryVerdict {

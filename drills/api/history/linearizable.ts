@@ -1,5 +1,5 @@
 import { etagOf, type Operations, type Write } from './operations.ts';
-import type { Wrong } from './wrong.ts';
+import type { Wrong } from './violation.ts';
 
 /**
  * Checks linearizability: whether a row's concurrent operations have a serial order that explains

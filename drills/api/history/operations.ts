@@ -1,5 +1,5 @@
 import type { End, Invocation, Lines, Outcome, HistoryPosition, Shown } from './entry.ts';
-import type { Wrong } from './wrong.ts';
+import type { Wrong } from './violation.ts';
 
 /** A logical write, which combines all attempts with the same idempotency key. */
 export interface Write {

@@ -1,7 +1,7 @@
 import type { HistoryPosition, Shown } from './entry.ts';
 import type { Operations, Read, Write } from './operations.ts';
 import { neverWritten, wordsOf, type RowWrites } from './rows.ts';
-import type { Wrong } from './wrong.ts';
+import type { Wrong } from './violation.ts';
 
 /** The maximum time by which an ordinary read may lag behind an acknowledged write. */
 export const MAY_LAG_MS = 2000;

@@ -1,6 +1,6 @@
 import type { Shown } from './entry.ts';
 import type { Operations, Read, Write } from './operations.ts';
-import type { Wrong } from './wrong.ts';
+import type { Wrong } from './violation.ts';
 
 /** All writes of one row. */
 export class RowWrites {

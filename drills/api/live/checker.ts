@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { sharedNow } from '../../../dashboard/server/clock.ts';
-import type { LoadData, ShardOrder } from '../../../dashboard/server/proof.ts';
+import type { LoadData, ShardOrder } from '../../../dashboard/server/test-load.ts';
 import { markedRows, removeRows } from '../../queries.ts';
 import { checkHistory } from '../history/check.ts';
 import { textOf } from '../history/entry.ts';
-import { isMarked, shownIn, type StoredProperty } from '../history/notes.ts';
-import { countsOf, type Kind } from '../history/wrong.ts';
+import { isMarked, shownIn, type StoredProperty } from '../history/record-requests.ts';
+import { countsOf, type Kind } from '../history/violation.ts';
 import { beganAt, MARKER_PREFIX } from './load.ts';
 import type { CheckOrder, CheckReport } from './messages.ts';
-import { Primaries, TIMEOUT_MS } from './shards.ts';
+import { Primaries, TIMEOUT_MS } from './primaries.ts';
 
 /*
  * Verifies each round of the dashboard's test load: compares the primaries' rows with the

@@ -8,7 +8,7 @@ import { parentPort, Worker, workerData } from 'node:worker_threads';
 import { programPath } from '../../../common/paths.ts';
 import type { Verdict } from '../../../dashboard/protocol.ts';
 import { sharedNow } from '../../../dashboard/server/clock.ts';
-import type { LoadData, LoadOrder, LoadReport } from '../../../dashboard/server/proof.ts';
+import type { LoadData, LoadOrder, LoadReport } from '../../../dashboard/server/test-load.ts';
 import { PageLoad, writersOf } from './load.ts';
 import { NOTHING_FOUND, type CheckReport } from './messages.ts';
 import { Traffic } from './traffic.ts';

@@ -4,8 +4,8 @@ import {
   type DashboardEvent,
   type Verdict,
 } from '../../../dashboard/protocol.ts';
-import type { EdgeFault } from '../../../dashboard/server/proof.ts';
-import type { Notes } from '../history/notes.ts';
+import type { EdgeFault } from '../../../dashboard/server/test-load.ts';
+import type { Notes } from '../history/record-requests.ts';
 import { isOnBroken, isWrite, type TimedRequest } from '../load/requests.ts';
 import type { Findings } from './messages.ts';
 

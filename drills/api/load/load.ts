@@ -5,7 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HTTP } from '../../../common/names.ts';
-import { actionOf, idIn, jsonIn, type Notes } from '../history/notes.ts';
+import { actionOf, idIn, jsonIn, type Notes } from '../history/record-requests.ts';
 import { Client, type LoadResponse, type Registry } from './client.ts';
 import type { Requests, TimedRequest } from './requests.ts';
 import { Workload, type Move } from './workload.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { EdgeFault } from '../../../dashboard/server/proof.ts';
+import type { EdgeFault } from '../../../dashboard/server/test-load.ts';
 import { figuresOf, isOnBroken } from './requests.ts';
 import { connection, failed, request, requestsOf } from './testing.ts';
 

@@ -1,4 +1,4 @@
-import type { EdgeFault } from '../../../dashboard/server/proof.ts';
+import type { EdgeFault } from '../../../dashboard/server/test-load.ts';
 import type { Action } from '../history/entry.ts';
 
 /*

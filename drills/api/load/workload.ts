@@ -1,5 +1,5 @@
 import { API_PATH, HTTP } from '../../../common/names.ts';
-import { idIn, jsonIn } from '../history/notes.ts';
+import { idIn, jsonIn } from '../history/record-requests.ts';
 import type { LoadResponse, LoadRequest, CompleteResponse } from './client.ts';
 
 /** A request that a client is about to send. */

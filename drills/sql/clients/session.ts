@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import { createConnection, type Connection, type ResultSetHeader } from 'mysql2/promise';
-import { gatewayOf } from '../../../gateway/connection-id.ts';
+import { gatewayOf } from '../../../gateway/listener/connection-id.ts';
 import type { Failure } from '../history.ts';
 
 /** One gateway, or a stock server. All endpoints lead to the same database. */

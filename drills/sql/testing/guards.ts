@@ -17,7 +17,7 @@ export const GUARDS: Readonly<Record<string, readonly Edit[]>> = {
     },
   ],
   'the replay barrier': [
-    { file: 'gateway/barrier.ts', find: 'rows.some(isAwaited)', replace: 'false' },
+    { file: 'gateway/failover/barrier.ts', find: 'rows.some(isAwaited)', replace: 'false' },
     {
       file: 'gateway/session/recovery/replay.ts',
       find: 'yieldPrecedence(lastLock >= 0)',

@@ -1,6 +1,6 @@
-import type { Backend } from '../../backend.ts';
-import { plainStatement, type Statement } from '../../decide/statement.ts';
+import { plainStatement, type Statement } from '../../decide/statements/statement.ts';
 import type { ServerError } from '../../errors.ts';
+import type { Backend } from '../../members/backend.ts';
 import { queryPacket } from '../../protocol/packets.ts';
 import type { Cursor } from './cursor.ts';
 import type { Prepared } from './prepared.ts';

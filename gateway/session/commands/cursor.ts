@@ -1,4 +1,4 @@
-import { plainStatement, type Statement } from '../../decide/statement.ts';
+import { plainStatement, type Statement } from '../../decide/statements/statement.ts';
 import type { Response } from '../../protocol/response.ts';
 
 interface Command {

@@ -3,10 +3,10 @@ import type { Dialect } from '../../../common/sql/tokenizer.ts';
 import { asksForPosition } from '../../binlog/positions.ts';
 import { Replication } from '../../binlog/replication.ts';
 import { REPLICATION } from '../../binlog/request.ts';
-import { FIRST_CONNECTION_ID } from '../../connection-id.ts';
-import { describe } from '../../decide/describe.ts';
-import { Shapes, SHORT_BYTES } from '../../decide/shapes.ts';
-import { plainStatement, type Statement } from '../../decide/statement.ts';
+import { describe } from '../../decide/statements/describe.ts';
+import { Shapes, SHORT_BYTES } from '../../decide/statements/shapes.ts';
+import { plainStatement, type Statement } from '../../decide/statements/statement.ts';
+import { FIRST_CONNECTION_ID } from '../../listener/connection-id.ts';
 import { CAPABILITY, COM, ERRNO, HEADER, STATUS } from '../../protocol/constants.ts';
 import {
   addStatus,
@@ -21,7 +21,7 @@ import {
   queryWithoutAttributes,
 } from '../../protocol/query-attributes.ts';
 import type { Wire } from '../../protocol/wire.ts';
-import { withPlaceholderEngine } from '../../view-placeholder.ts';
+import { withPlaceholderEngine } from '../../rewrite/view-placeholder.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 import { MemoryTables } from '../state/memory-tables.ts';
 import { withoutTracking } from '../state/tracking-variables.ts';

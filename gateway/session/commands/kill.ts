@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member, MemberPool } from '../../../common/mysql-client/connections/connections.ts';
-import type { Kill, Statement } from '../../decide/statement.ts';
+import type { Kill, Statement } from '../../decide/statements/statement.ts';
 import { ServerError } from '../../errors.ts';
-import { HEARTBEAT_MS } from '../../lease.ts';
+import { HEARTBEAT_MS } from '../../failover/lease.ts';
 import { FIND_SESSION } from '../../procedures/sessions.ts';
 import { ERRNO, HEADER } from '../../protocol/constants.ts';
 import { okPacket, Packets, queryPacket } from '../../protocol/packets.ts';

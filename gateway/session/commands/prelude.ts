@@ -1,6 +1,6 @@
-import type { Catalog } from '../../decide/programs.ts';
-import { runsHiddenSql, type Statement, type Use } from '../../decide/statement.ts';
-import { mayWrite } from '../../decide/writes.ts';
+import type { Catalog } from '../../decide/schema/programs.ts';
+import { runsHiddenSql, type Statement, type Use } from '../../decide/statements/statement.ts';
+import { mayWrite } from '../../decide/statements/writes.ts';
 import { SessionEnded } from '../../errors.ts';
 import { COM } from '../../protocol/constants.ts';
 import { LARGE_BYTES } from '../../protocol/large-command.ts';

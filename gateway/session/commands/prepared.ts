@@ -1,7 +1,7 @@
 import { ProtocolError } from '../../../common/errors/protocol-error.ts';
-import type { Backend } from '../../backend.ts';
-import type { Statement } from '../../decide/statement.ts';
+import type { Statement } from '../../decide/statements/statement.ts';
 import { SessionEnded } from '../../errors.ts';
+import type { Backend } from '../../members/backend.ts';
 import { COM } from '../../protocol/constants.ts';
 import { insertInto } from '../../protocol/large-command.ts';
 import { Fields, integer, join } from '../../protocol/packets.ts';

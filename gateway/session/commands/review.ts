@@ -1,10 +1,10 @@
-import { definesExpression, namesAnyOf } from '../../decide/accesses.ts';
-import { CHECKED_EFFECTS } from '../../decide/effects.ts';
-import { onlyDefines, schemasOf, type HiddenSql } from '../../decide/hidden-sql.ts';
-import { numberingIn, type Numbering } from '../../decide/numbering.ts';
-import { mayAddFragile } from '../../decide/repeated-updates.ts';
-import { runsHiddenSql, type Statement } from '../../decide/statement.ts';
-import { dynamicOf } from '../../decide/writes.ts';
+import { definesExpression, namesAnyOf } from '../../decide/schema/accesses.ts';
+import { CHECKED_EFFECTS } from '../../decide/schema/effects.ts';
+import { numberingIn, type Numbering } from '../../decide/schema/numbering.ts';
+import { mayAddFragile } from '../../decide/schema/repeated-updates.ts';
+import { onlyDefines, schemasOf, type HiddenSql } from '../../decide/statements/hidden-sql.ts';
+import { runsHiddenSql, type Statement } from '../../decide/statements/statement.ts';
+import { dynamicOf } from '../../decide/statements/writes.ts';
 import { ERRNO } from '../../protocol/constants.ts';
 import type { Packets } from '../../protocol/packets.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';

@@ -1,8 +1,8 @@
 import { performance } from 'node:perf_hooks';
-import type { Situation } from '../../decide/recovery.ts';
-import { OWN_TRACKING, type Statement } from '../../decide/statement.ts';
+import type { Situation } from '../../decide/failover/recovery.ts';
+import { OWN_TRACKING, type Statement } from '../../decide/statements/statement.ts';
 import { ConnectionLost, SessionEnded } from '../../errors.ts';
-import { isClosing, runOn } from '../../primary.ts';
+import { isClosing, runOn } from '../../members/primary.ts';
 import { ERRNO, SESSION_STATUS, STATUS } from '../../protocol/constants.ts';
 import { queryPacket, statusOffset, type Packets } from '../../protocol/packets.ts';
 import {

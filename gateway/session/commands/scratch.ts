@@ -1,5 +1,5 @@
-import type { Backend } from '../../backend.ts';
 import { ServerError } from '../../errors.ts';
+import type { Backend } from '../../members/backend.ts';
 import { CLEAR_INSERT_ID, CREATE_SCRATCH } from '../../procedures/results.ts';
 import { COM, ERRNO } from '../../protocol/constants.ts';
 import type { LoggedCommand } from '../transaction/log.ts';

@@ -1,5 +1,5 @@
-import type { Backend } from '../../backend.ts';
 import { SessionEnded } from '../../errors.ts';
+import type { Backend } from '../../members/backend.ts';
 import { ERRNO, HEADER } from '../../protocol/constants.ts';
 import { errorPacket } from '../../protocol/packets.ts';
 import type { Wire } from '../../protocol/wire.ts';

@@ -1,10 +1,10 @@
 import type { Primary } from '../../../common/mysql-client/topology/topology.ts';
-import type { Backend } from '../../backend.ts';
 import { ConnectionLost, SessionEnded } from '../../errors.ts';
+import type { Backend } from '../../members/backend.ts';
+import { isStandIn } from '../../members/outage-reads.ts';
 import { COM, ERRNO } from '../../protocol/constants.ts';
 import { readResponse, type Reading, type Response, type Sink } from '../../protocol/response.ts';
 import { addTracked } from '../../protocol/trackers.ts';
-import { isStandIn } from '../../stand-ins.ts';
 import type { Command } from '../commands/command.ts';
 import type { Cursor } from '../commands/cursor.ts';
 import type { Step } from '../commands/step.ts';

@@ -1,11 +1,11 @@
 import { ProtocolError } from '../../../common/errors/protocol-error.ts';
 import type { Primary } from '../../../common/mysql-client/topology/topology.ts';
 import { PROCESS_MARK, USERS } from '../../../common/names.ts';
-import type { Account, Backend } from '../../backend.ts';
-import type { Source } from '../../decide/commits.ts';
-import { OF_SQL_MODE, UNLOGGED_VARIABLES } from '../../decide/unlogged-variables.ts';
+import type { Source } from '../../decide/failover/commits.ts';
+import { OF_SQL_MODE, UNLOGGED_VARIABLES } from '../../decide/schema/unlogged-variables.ts';
 import { ConnectionLost, ServerError } from '../../errors.ts';
 import { accessDenied } from '../../login/authenticator.ts';
+import type { Account, Backend } from '../../members/backend.ts';
 import { SESSION_MARK, TAG_MARK } from '../../procedures/marks.ts';
 import { CHECK_ACCOUNT, ENTER, REFUSED } from '../../procedures/sessions.ts';
 import { ERRNO, STATUS } from '../../protocol/constants.ts';

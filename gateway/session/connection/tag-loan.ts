@@ -1,4 +1,4 @@
-import type { Statement } from '../../decide/statement.ts';
+import type { Statement } from '../../decide/statements/statement.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../../errors.ts';
 import { SWITCH_TAG } from '../../procedures/sessions.ts';
 import { COM, ERRNO, STATUS } from '../../protocol/constants.ts';

@@ -1,7 +1,7 @@
 import type { Forecast } from '../../../common/deployment/sessions-api.ts';
-import type { Recovery } from '../../decide/recovery.ts';
-import type { Detached } from '../../detached.ts';
+import type { Recovery } from '../../decide/failover/recovery.ts';
 import { SessionEnded } from '../../errors.ts';
+import type { Detached } from '../../failover/detached.ts';
 import { PRIORITY } from '../../login/queue.ts';
 import { Packets } from '../../protocol/packets.ts';
 import type { Wire } from '../../protocol/wire.ts';

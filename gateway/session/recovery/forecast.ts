@@ -1,5 +1,5 @@
 import type { Forecast } from '../../../common/deployment/sessions-api.ts';
-import type { Recovery, Situation } from '../../decide/recovery.ts';
+import type { Recovery, Situation } from '../../decide/failover/recovery.ts';
 import { SessionEnded } from '../../errors.ts';
 import type { Recorder } from '../transaction/recorder.ts';
 import type { SessionTransfer } from './transfer.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Backend } from '../../backend.ts';
 import { ConnectionLost } from '../../errors.ts';
+import type { Backend } from '../../members/backend.ts';
 import { ERRNO } from '../../protocol/constants.ts';
 import type { Response } from '../../protocol/response.ts';
 

@@ -1,10 +1,10 @@
-import type { Catalog } from '../../decide/programs.ts';
-import { mayForceId, onlyReads } from '../../decide/replay.ts';
-import type { Dependencies } from '../../dependent-tables.ts';
+import type { Dependencies } from '../../catalog/dependent-tables.ts';
+import { mayForceId, onlyReads } from '../../decide/failover/replay.ts';
+import type { Catalog } from '../../decide/schema/programs.ts';
 import { SessionEnded } from '../../errors.ts';
-import type { AbortReason } from '../../metrics.ts';
+import type { Place } from '../../failover/replay-order.ts';
+import type { AbortReason } from '../../monitoring/metrics.ts';
 import type { Response } from '../../protocol/response.ts';
-import type { Place } from '../../replay-order.ts';
 import { clearInsertId } from '../commands/scratch.ts';
 import type { Step } from '../commands/step.ts';
 import type { Link } from '../connection/link.ts';

@@ -1,10 +1,10 @@
-import { decideRecovery, type Recovery, type Situation } from '../../decide/recovery.ts';
+import { decideRecovery, type Recovery, type Situation } from '../../decide/failover/recovery.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../../errors.ts';
+import type { Place } from '../../failover/replay-order.ts';
 import type { Priority } from '../../login/queue.ts';
-import type { AbortReason } from '../../metrics.ts';
+import type { AbortReason } from '../../monitoring/metrics.ts';
 import { CREATE_SCRATCH } from '../../procedures/results.ts';
 import { ERRNO, SESSION_STATUS } from '../../protocol/constants.ts';
-import type { Place } from '../../replay-order.ts';
 import type { Runner } from '../commands/runner.ts';
 import { mayNeedScratch, needsScratchFirst } from '../commands/scratch.ts';
 import type { Connector } from '../connection/connector.ts';

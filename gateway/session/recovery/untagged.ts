@@ -1,6 +1,6 @@
 import { contains, EMPTY_GTID_SET, parseGtidSet } from '../../../common/gtid/set.ts';
-import type { Catalog } from '../../decide/programs.ts';
-import type { Statement } from '../../decide/statement.ts';
+import type { Catalog } from '../../decide/schema/programs.ts';
+import type { Statement } from '../../decide/statements/statement.ts';
 import { SessionEnded } from '../../errors.ts';
 import { STATUS } from '../../protocol/constants.ts';
 import type { Runner } from '../commands/runner.ts';

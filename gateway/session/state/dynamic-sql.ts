@@ -1,3 +1,4 @@
+import type { AnalyzedProgram } from '../../decide/schema/programs.ts';
 import {
   combined,
   definedBy,
@@ -10,9 +11,8 @@ import {
   textOfSql,
   type DynamicSql,
   type HiddenSql,
-} from '../../decide/hidden-sql.ts';
-import type { AnalyzedProgram } from '../../decide/programs.ts';
-import type { Statement } from '../../decide/statement.ts';
+} from '../../decide/statements/hidden-sql.ts';
+import type { Statement } from '../../decide/statements/statement.ts';
 import { SessionEnded } from '../../errors.ts';
 import { stringParameters } from '../../protocol/parameters.ts';
 import { sqlOf, type Command } from '../commands/command.ts';

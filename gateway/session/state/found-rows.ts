@@ -1,6 +1,6 @@
-import type { Backend } from '../../backend.ts';
-import type { Statement } from '../../decide/statement.ts';
+import type { Statement } from '../../decide/statements/statement.ts';
 import { ServerError } from '../../errors.ts';
+import type { Backend } from '../../members/backend.ts';
 import type { Response } from '../../protocol/response.ts';
 import { selectBytes } from './inspection.ts';
 

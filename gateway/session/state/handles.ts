@@ -1,4 +1,4 @@
-import type { Statement } from '../../decide/statement.ts';
+import type { Statement } from '../../decide/statements/statement.ts';
 import type { Response } from '../../protocol/response.ts';
 
 /**

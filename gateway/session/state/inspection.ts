@@ -1,5 +1,5 @@
-import type { Backend } from '../../backend.ts';
 import { ConnectionLost } from '../../errors.ts';
+import type { Backend } from '../../members/backend.ts';
 import { INSPECT } from '../../procedures/inspection.ts';
 import { COM, ERRNO, STATUS } from '../../protocol/constants.ts';
 import { Fields, queryPacket } from '../../protocol/packets.ts';

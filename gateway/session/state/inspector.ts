@@ -1,5 +1,5 @@
-import type { Catalog } from '../../decide/programs.ts';
-import { executedForm, type Statement } from '../../decide/statement.ts';
+import type { Catalog } from '../../decide/schema/programs.ts';
+import { executedForm, type Statement } from '../../decide/statements/statement.ts';
 import { COM } from '../../protocol/constants.ts';
 import type { Response } from '../../protocol/response.ts';
 import type { Command } from '../commands/command.ts';

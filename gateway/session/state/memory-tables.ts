@@ -1,7 +1,7 @@
 import type { Dialect } from '../../../common/sql/tokenizer.ts';
-import { onlyDefines, type HiddenSql } from '../../decide/hidden-sql.ts';
-import type { AnalyzedProgram } from '../../decide/programs.ts';
-import type { Statement } from '../../decide/statement.ts';
+import type { AnalyzedProgram } from '../../decide/schema/programs.ts';
+import { onlyDefines, type HiddenSql } from '../../decide/statements/hidden-sql.ts';
+import type { Statement } from '../../decide/statements/statement.ts';
 import { COM, ERRNO, HEADER } from '../../protocol/constants.ts';
 import type { Packets } from '../../protocol/packets.ts';
 import {
@@ -9,7 +9,7 @@ import {
   hasMemoryTable,
   substitutedIn,
   withTemporaryEngine,
-} from '../../temporary-engine.ts';
+} from '../../rewrite/temporary-engine.ts';
 import { signal, type Command } from '../commands/command.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 

@@ -1,6 +1,6 @@
-import type { Backend } from '../../backend.ts';
-import type { Catalog } from '../../decide/programs.ts';
-import { runsHiddenSql, type Statement, type Use } from '../../decide/statement.ts';
+import type { Catalog } from '../../decide/schema/programs.ts';
+import { runsHiddenSql, type Statement, type Use } from '../../decide/statements/statement.ts';
+import type { Backend } from '../../members/backend.ts';
 import { RESTORE_COUNTS } from '../../procedures/results.ts';
 import { COM, ERRNO, HEADER, STATUS } from '../../protocol/constants.ts';
 import { queryPacket, type Packets } from '../../protocol/packets.ts';

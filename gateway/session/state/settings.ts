@@ -1,10 +1,10 @@
-import { SCHEMA_COLLATION } from '../../decide/statement.ts';
 import {
   SIGNED_SUBTRACTION,
   UNLOGGED_VARIABLES,
   VALUE_MODE,
   valueModesIn,
-} from '../../decide/unlogged-variables.ts';
+} from '../../decide/schema/unlogged-variables.ts';
+import { SCHEMA_COLLATION } from '../../decide/statements/statement.ts';
 import type { Tracked } from '../../protocol/response.ts';
 
 /** The key under which a `SET NAMES … COLLATE` is stored in the map of variable assignments. */

@@ -1,5 +1,9 @@
 import type { Dialect } from '../../../common/sql/tokenizer.ts';
-import { OWN_TRACKING, UNKNOWN_STATEMENT, type Statement } from '../../decide/statement.ts';
+import {
+  OWN_TRACKING,
+  UNKNOWN_STATEMENT,
+  type Statement,
+} from '../../decide/statements/statement.ts';
 import { SESSION_MARK } from '../../procedures/marks.ts';
 import { CAPABILITY, ERRNO, STATUS } from '../../protocol/constants.ts';
 import type { Response, Tracked } from '../../protocol/response.ts';

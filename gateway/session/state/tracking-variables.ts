@@ -1,6 +1,6 @@
-import type { Backend } from '../../backend.ts';
-import type { Statement } from '../../decide/statement.ts';
+import type { Statement } from '../../decide/statements/statement.ts';
 import { SessionEnded } from '../../errors.ts';
+import type { Backend } from '../../members/backend.ts';
 import { join, queryPacket } from '../../protocol/packets.ts';
 import { TRACKER, type Change } from '../../protocol/trackers.ts';
 import { selectBytes } from './inspection.ts';

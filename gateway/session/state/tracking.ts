@@ -1,5 +1,5 @@
-import type { Backend } from '../../backend.ts';
-import type { Statement, TrackingAssignments } from '../../decide/statement.ts';
+import type { Statement, TrackingAssignments } from '../../decide/statements/statement.ts';
+import type { Backend } from '../../members/backend.ts';
 import { COM } from '../../protocol/constants.ts';
 import { join, okPacket, Packets } from '../../protocol/packets.ts';
 import { readResponse, type Response } from '../../protocol/response.ts';

@@ -1,7 +1,7 @@
-import { MAX_NAMES } from '../../decide/outline.ts';
-import { isNamedBy, keyOf, type Hazard } from '../../decide/programs.ts';
-import type { Statement } from '../../decide/statement.ts';
-import type { StoredPrograms } from '../../programs.ts';
+import type { StoredPrograms } from '../../catalog/programs.ts';
+import { isNamedBy, keyOf, type Hazard } from '../../decide/schema/programs.ts';
+import { MAX_NAMES } from '../../decide/statements/outline.ts';
+import type { Statement } from '../../decide/statements/statement.ts';
 
 /**
  * The number of identifiers above which `Names` moves its `#recent` set to `#older`, to limit

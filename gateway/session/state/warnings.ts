@@ -1,6 +1,6 @@
-import type { Backend } from '../../backend.ts';
-import type { Listing } from '../../decide/statement.ts';
+import type { Listing } from '../../decide/statements/statement.ts';
 import type { ServerError } from '../../errors.ts';
+import type { Backend } from '../../members/backend.ts';
 import { raisingWarnings } from '../../procedures/results.ts';
 import { eofPacket, Fields, Packets, queryPacket } from '../../protocol/packets.ts';
 import { firstRow, type Response } from '../../protocol/response.ts';

@@ -1,5 +1,5 @@
-import { stepAfterAbort, type Abort } from '../../decide/abort.ts';
-import type { Reach, Statement } from '../../decide/statement.ts';
+import { stepAfterAbort, type Abort } from '../../decide/failover/abort.ts';
+import type { Reach, Statement } from '../../decide/statements/statement.ts';
 import { SessionEnded } from '../../errors.ts';
 import { ERRNO, HEADER, STATUS } from '../../protocol/constants.ts';
 import type { Packets } from '../../protocol/packets.ts';

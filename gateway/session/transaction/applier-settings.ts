@@ -1,8 +1,14 @@
-import { setOf } from '../../decide/built-ins.ts';
-import { writes, type AnalyzedProgram, type Catalog } from '../../decide/programs.ts';
-import type { Statement } from '../../decide/statement.ts';
-import { isEvent, mayWrite, programsOf, writesAnyOf, type Scope } from '../../decide/writes.ts';
-import type { Dependencies } from '../../dependent-tables.ts';
+import type { Dependencies } from '../../catalog/dependent-tables.ts';
+import { writes, type AnalyzedProgram, type Catalog } from '../../decide/schema/programs.ts';
+import { setOf } from '../../decide/statements/built-ins.ts';
+import type { Statement } from '../../decide/statements/statement.ts';
+import {
+  isEvent,
+  mayWrite,
+  programsOf,
+  writesAnyOf,
+  type Scope,
+} from '../../decide/statements/writes.ts';
 import { LOG_TIME_ZONE } from '../../procedures/time-zone.ts';
 import { ERRNO, STATUS } from '../../protocol/constants.ts';
 import { queryPacket } from '../../protocol/packets.ts';

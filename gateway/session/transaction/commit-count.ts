@@ -1,4 +1,4 @@
-import { intervalOf, type Source } from '../../decide/commits.ts';
+import { intervalOf, type Source } from '../../decide/failover/commits.ts';
 import { SessionEnded } from '../../errors.ts';
 import { commitsIn, type Survey } from '../../tags/survey.ts';
 

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
-import type { Situation } from '../../decide/recovery.ts';
-import type { Outcome } from '../../decide/replay.ts';
-import type { Statement, StatementKind } from '../../decide/statement.ts';
-import type { LogMemory } from '../../log-memory.ts';
+import type { Situation } from '../../decide/failover/recovery.ts';
+import type { Outcome } from '../../decide/failover/replay.ts';
+import type { Statement, StatementKind } from '../../decide/statements/statement.ts';
+import type { LogMemory } from '../../failover/log-memory.ts';
 import { ERRNO } from '../../protocol/constants.ts';
 import { KEEPABLE_BYTES } from '../../protocol/large-command.ts';
 import type { Packets } from '../../protocol/packets.ts';

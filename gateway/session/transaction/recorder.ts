@@ -1,4 +1,4 @@
-import { executedForm, type Statement } from '../../decide/statement.ts';
+import { executedForm, type Statement } from '../../decide/statements/statement.ts';
 import { ERRNO, SESSION_STATUS, STATUS } from '../../protocol/constants.ts';
 import { queryPacket } from '../../protocol/packets.ts';
 import type { Response } from '../../protocol/response.ts';

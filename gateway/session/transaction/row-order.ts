@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../../../common/mysql-client/connections/connections.ts';
-import type { Backend } from '../../backend.ts';
-import type { Numbering } from '../../decide/numbering.ts';
-import { plainStatement } from '../../decide/statement.ts';
+import type { Numbering } from '../../decide/schema/numbering.ts';
+import { plainStatement } from '../../decide/statements/statement.ts';
 import { ConnectionLost, ServerError } from '../../errors.ts';
+import type { Backend } from '../../members/backend.ts';
 import { COM, ERRNO, HEADER } from '../../protocol/constants.ts';
 import { Fields, frame, join, queryPacket, type Packets } from '../../protocol/packets.ts';
 import { firstRow, readResponse } from '../../protocol/response.ts';

@@ -1,6 +1,6 @@
-import { mayRepeatUpdate } from '../../decide/repeated-updates.ts';
-import { programsOf, writesAnyOf, type Scope } from '../../decide/writes.ts';
-import type { Dependencies } from '../../dependent-tables.ts';
+import type { Dependencies } from '../../catalog/dependent-tables.ts';
+import { mayRepeatUpdate } from '../../decide/schema/repeated-updates.ts';
+import { programsOf, writesAnyOf, type Scope } from '../../decide/statements/writes.ts';
 import { ERRNO } from '../../protocol/constants.ts';
 import { signal, type Command } from '../commands/command.ts';
 

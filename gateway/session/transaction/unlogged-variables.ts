@@ -1,16 +1,16 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { accessesIn, featuresOf, overridesIn, type Access } from '../../decide/accesses.ts';
-import { onlyDefines, schemasOf, type HiddenSql } from '../../decide/hidden-sql.ts';
-import type { Statement } from '../../decide/statement.ts';
+import type { Dependencies } from '../../catalog/dependent-tables.ts';
+import { accessesIn, featuresOf, overridesIn, type Access } from '../../decide/schema/accesses.ts';
 import {
   exposuresOf,
   EXPRESSIONS,
   OF_SQL_MODE,
   OPENED,
   UNLOGGED_VARIABLES,
-} from '../../decide/unlogged-variables.ts';
-import type { Dependencies } from '../../dependent-tables.ts';
-import { untilChange } from '../../primary.ts';
+} from '../../decide/schema/unlogged-variables.ts';
+import { onlyDefines, schemasOf, type HiddenSql } from '../../decide/statements/hidden-sql.ts';
+import type { Statement } from '../../decide/statements/statement.ts';
+import { untilChange } from '../../members/primary.ts';
 import { ERRNO } from '../../protocol/constants.ts';
 import { signal, sqlOf, type Command } from '../commands/command.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';

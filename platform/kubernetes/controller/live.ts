@@ -6,7 +6,7 @@ import {
   MAINTENANCE_CONFIG_MAP,
   WORKLOADS,
 } from '../../../common/deployment/kubernetes.ts';
-import { shardNamespace, shardsKnownTo } from '../../../common/deployment/shards.ts';
+import { shardNamespace, shardsKnownTo } from '../../../common/deployment/shard-names.ts';
 import type { Claim, Pod } from '../../../common/kubernetes-client/resources.ts';
 import type { OperationRecord } from '../../maintenance/record.ts';
 import type { Members } from '../installation/releases.ts';

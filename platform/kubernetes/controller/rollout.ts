@@ -5,7 +5,7 @@ import {
   planCount,
   replicasOf,
   type Scalable,
-} from '../../../operator/kubernetes/counts.ts';
+} from '../../../operator/kubernetes/workloads/counts.ts';
 import { describeOperation } from '../../maintenance/record.ts';
 import { upgradeIn } from '../installation/releases.ts';
 import { componentOf, isEnding } from '../objects.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { replicasOf } from '../../../operator/kubernetes/counts.ts';
+import { replicasOf } from '../../../operator/kubernetes/workloads/counts.ts';
 import { isWorkload } from './objects.ts';
 import { unfinishedRollout } from './rollout.ts';
 import { statusOf } from './status.ts';

@@ -1,5 +1,5 @@
 import { WORKLOADS } from '../../../common/deployment/kubernetes.ts';
-import { SHARD_OF_LABEL } from '../../../common/deployment/shards.ts';
+import { SHARD_OF_LABEL } from '../../../common/deployment/shard-names.ts';
 import { checkStatus } from '../../doctor/check-status.ts';
 import {
   both,

@@ -17,7 +17,7 @@ import { observeKindHost, type KindHost } from '../../doctor/kind-host.ts';
 import type { TestRead } from '../../doctor/test-reads.ts';
 import type { StatusView } from '../../status/view.ts';
 import { isOver, type Pod } from '../objects.ts';
-import { kubernetesStack } from '../running-stack.ts';
+import { kubernetesStack } from '../status/running-stack.ts';
 import { failingContainers } from './check-pods.ts';
 import { managementIn, manifestsFor, type Management } from './management.ts';
 import { nameOf, workloadsIn, type KubernetesObject, type Tenant } from './objects.ts';

@@ -2,7 +2,7 @@ import { PORTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import { testRead, type TestRead } from '../../doctor/test-reads.ts';
-import { Forwards } from '../forwards.ts';
+import { Forwards } from '../access/forwards.ts';
 import { podsOf, stateOf, type Pod } from '../objects.ts';
 
 /**

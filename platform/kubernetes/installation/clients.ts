@@ -5,7 +5,7 @@ import {
   type Applied,
 } from '../../../common/deployment/gateway-settings.ts';
 import { PASSWORDS_PATH, PORTS, SECRET } from '../../../common/deployment/kubernetes.ts';
-import { shardNamespace, shardSecret } from '../../../common/deployment/shards.ts';
+import { shardNamespace, shardSecret } from '../../../common/deployment/shard-names.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { LOOPBACK, USERS } from '../../../common/names.ts';
 import type { Installation, Unit } from '../../maintenance/installation.ts';

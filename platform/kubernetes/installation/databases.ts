@@ -5,16 +5,16 @@ import {
   ROLE_SERVICES,
   serviceHost,
 } from '../../../common/deployment/kubernetes.ts';
-import { shardNamespace } from '../../../common/deployment/shards.ts';
+import { shardNamespace } from '../../../common/deployment/shard-names.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import {
   driverOptions,
   encryptionBy,
 } from '../../../common/mysql-client/connections/encryption.ts';
 import { USERS } from '../../../common/names.ts';
-import type { Databases } from '../../maintenance/databases/home.ts';
+import type { Databases } from '../../maintenance/databases/adapter.ts';
 import { serviceAddress } from '../../maintenance/databases/secret.ts';
-import { secretStore } from '../database-secrets.ts';
+import { secretStore } from '../data/database-secrets.ts';
 import { DECLARED } from './declared.ts';
 import { readCredentials } from './shard-secrets.ts';
 

@@ -6,7 +6,7 @@ import { Kube } from '../../../common/kubernetes-client/client.ts';
 import { requestFor, type Declared } from '../../maintenance/databases/declared.ts';
 import type { Placed, Result, Results } from '../../maintenance/databases/next.ts';
 import type { Secret } from '../../maintenance/databases/secret.ts';
-import { secretStore, suppliedPassword } from '../database-secrets.ts';
+import { secretStore, suppliedPassword } from '../data/database-secrets.ts';
 import { secretValues } from '../objects.ts';
 import { DeclaredLogins } from './declared-logins.ts';
 

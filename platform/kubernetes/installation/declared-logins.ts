@@ -1,7 +1,7 @@
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
-import { keyOf, subjectOf } from '../../maintenance/databases/home.ts';
+import { keyOf, subjectOf } from '../../maintenance/databases/adapter.ts';
 import type { Placed, Results } from '../../maintenance/databases/next.ts';
-import { keepCopy, storedLogin, suppliedPassword } from '../database-secrets.ts';
+import { keepCopy, storedLogin, suppliedPassword } from '../data/database-secrets.ts';
 
 /** The `pending` reason until a login has been checked in MySQL. */
 const SETTING_UP =

@@ -1,5 +1,5 @@
 import { CERTIFICATE_SECRET } from '../../../common/deployment/kubernetes.ts';
-import { SHARDS_VARIABLE } from '../../../common/deployment/shards.ts';
+import { SHARDS_VARIABLE } from '../../../common/deployment/shard-names.ts';
 import type { Declared } from '../../maintenance/databases/declared.ts';
 
 const { env } = process;

@@ -43,7 +43,7 @@ async function runOnce(assignment: Assignment, signal: AbortSignal): Promise<str
   const args = [
     // The heap gets half of the memory. The other half is for buffers, which are outside the heap.
     `--max-old-space-size=${Math.floor(DECLARED.followerMemoryMiB / 2)}`,
-    programPath('platform/kubernetes/follower-process.ts'),
+    programPath('platform/kubernetes/data/follower-process.ts'),
   ];
   const child = spawn(process.execPath, args, { stdio: ['pipe', 'inherit', 'inherit'] });
   const exited = once(child, 'exit').then(([code, cause]) => `exited with ${cause ?? code}`);

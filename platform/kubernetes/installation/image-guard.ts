@@ -1,5 +1,5 @@
 import { COUNTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
-import { shardNamespace } from '../../../common/deployment/shards.ts';
+import { shardNamespace } from '../../../common/deployment/shard-names.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Operation } from '../../maintenance/operation.ts';
 import { has } from '../objects.ts';

@@ -7,17 +7,17 @@ import {
   SECRET,
   WORKLOADS,
 } from '../../../common/deployment/kubernetes.ts';
-import { shardNamespace, shardsKnownTo } from '../../../common/deployment/shards.ts';
+import { shardNamespace, shardsKnownTo } from '../../../common/deployment/shard-names.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Installation } from '../../maintenance/installation.ts';
-import { BACKUP_CONTAINER, backupArgv, sendToOperator } from '../in-pods.ts';
+import { BACKUP_CONTAINER, backupArgv, sendToOperator } from '../access/in-pods.ts';
 import { passwordClients } from './clients.ts';
 import { inClusterDatabases } from './databases.ts';
 import { listPods, observe, operatorAmong } from './observe.ts';
 import { KubernetesReleases } from './releases.ts';
 import { kubernetesTiers } from './scale.ts';
-import { KubernetesShards } from './shards.ts';
+import { KubernetesShards } from './shard-rollout.ts';
 import { loginStore, secretStore } from './stores.ts';
 
 // These client commands take their input, including any password, on standard input, because exec

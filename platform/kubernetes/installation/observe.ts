@@ -10,8 +10,8 @@ import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Pod } from '../../../common/kubernetes-client/resources.ts';
 import type { OperatorView } from '../../../operator/view.ts';
 import type { Observation, ObservedProcess } from '../../maintenance/installation.ts';
-import { memberStateIn, readMemberState } from '../member-state.ts';
 import { componentOf, isOver, stateOf } from '../objects.ts';
+import { memberStateIn, readMemberState } from '../status/member-state.ts';
 
 const RESPONSE_MS = 5000;
 

@@ -10,7 +10,11 @@ import {
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Pod } from '../../../common/kubernetes-client/resources.ts';
-import { changedSetting, replicasOf, settingKey } from '../../../operator/kubernetes/counts.ts';
+import {
+  changedSetting,
+  replicasOf,
+  settingKey,
+} from '../../../operator/kubernetes/workloads/counts.ts';
 import type { ObservedTier, Replica, Tiers } from '../../maintenance/scale/tiers.ts';
 import { has, isEnding } from '../objects.ts';
 import { listPods } from './observe.ts';

@@ -1,10 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { CERTIFICATE_SECRET, membersIn } from '../../../common/deployment/kubernetes.ts';
-import { shardNamespace, shardSecret } from '../../../common/deployment/shards.ts';
+import { shardNamespace, shardSecret } from '../../../common/deployment/shard-names.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { connect, type Client } from '../../../common/mysql-client/index.ts';
 import { DATABASE, USERS } from '../../../common/names.ts';
-import { readSecret, writeSecret, type Values } from '../../../operator/kubernetes/secret.ts';
+import {
+  readSecret,
+  writeSecret,
+  type Values,
+} from '../../../operator/kubernetes/secrets/secret.ts';
 import { hasLostRows } from '../../../service/shards/grow.ts';
 import { readRouting, type RoutingRow } from '../../../service/shards/routing-row.ts';
 import { DECLARED } from './declared.ts';

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { APP, CERTIFICATE_SECRET, LABELS, SECRET } from '../../../common/deployment/kubernetes.ts';
-import { SHARD_OF_LABEL, shardNamespace } from '../../../common/deployment/shards.ts';
+import { SHARD_OF_LABEL, shardNamespace } from '../../../common/deployment/shard-names.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { USERS } from '../../../common/names.ts';
-import type { Values } from '../../../operator/kubernetes/secret.ts';
+import type { Values } from '../../../operator/kubernetes/secrets/secret.ts';
 import { secretValues } from '../objects.ts';
 import { DECLARED } from './declared.ts';
 

@@ -1,4 +1,4 @@
-import { shardsKnownTo, type WithEnvironment } from '../../../common/deployment/shards.ts';
+import { shardsKnownTo, type WithEnvironment } from '../../../common/deployment/shard-names.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Meta } from '../../../common/kubernetes-client/resources.ts';
 import { listPods } from './observe.ts';

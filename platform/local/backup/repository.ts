@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { shardRepository } from '../../../common/deployment/shards.ts';
+import { shardRepository } from '../../../common/deployment/shard-names.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { UsageError } from '../../../common/terminal/command.ts';

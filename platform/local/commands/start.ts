@@ -7,7 +7,7 @@
  * - supervisor/ starts, probes and restarts the processes.
  * - programs/ finds or downloads the server binaries.
  * - mysql/, redis/, gateway/ and virtual-ip/ prepare those components.
- * - shards/, databases/, upgrade/ and data/backup/ implement the local side of those features.
+ * - shards/, databases/, upgrade/ and backup/ implement the local side of those features.
  * - links/ has the TCP proxies that simulate network partitions.
  */
 import { once } from 'node:events';
@@ -29,8 +29,8 @@ import { EXIT } from '../../../common/terminal/command.ts';
 import { createAtStart } from '../databases/declared.ts';
 import { createDisplay, watchStart, type Display } from '../display.ts';
 import { gatewayAddress } from '../gateway.ts';
-import { linkPortFrom } from '../links/cuts.ts';
 import { Links } from '../links/links.ts';
+import { linkPortFrom } from '../links/partitions.ts';
 import { storedShards } from '../shards/paths.ts';
 import { bringUp, refuseSecond } from '../stack/bring-up.ts';
 import { localConfig } from '../stack/config.ts';

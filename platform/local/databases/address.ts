@@ -1,5 +1,5 @@
 import { LOOPBACK } from '../../../common/names.ts';
-import type { Address } from '../../maintenance/databases/home.ts';
+import type { Address } from '../../maintenance/databases/adapter.ts';
 import { membersFrom } from '../stack/layout.ts';
 
 /** The fields of the supervisor's status that determine the MySQL address for applications. */

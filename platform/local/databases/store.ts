@@ -3,7 +3,11 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { writeJson } from '../../../common/system/write-json.ts';
-import { keyOf, type Credentials, type CredentialStore } from '../../maintenance/databases/home.ts';
+import {
+  keyOf,
+  type Credentials,
+  type CredentialStore,
+} from '../../maintenance/databases/adapter.ts';
 
 const isCredentials = (entry: Partial<Credentials> | null): boolean =>
   [entry?.database, entry?.user, entry?.password].every((text) => typeof text === 'string');

@@ -5,7 +5,7 @@ import { historyFile } from '../../../common/history/file.ts';
 import { Recorder } from '../../../common/history/recorder.ts';
 import { LOOPBACK, REDIS_MASTER } from '../../../common/names.ts';
 import { fetchJson } from '../../../common/system/http.ts';
-import { keptConnection } from '../redis/ask.ts';
+import { keptConnection } from '../redis/client.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';

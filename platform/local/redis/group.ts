@@ -3,7 +3,7 @@ import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import type { StackDependencies } from '../stack/specs/parts.ts';
 import { endpointsOf } from '../stack/specs/redis.ts';
-import { askRedis } from './ask.ts';
+import { askRedis } from './client.ts';
 
 /**
  * The timeout for a Sentinel's reply. It is long because a Sentinel syncs its configuration file to

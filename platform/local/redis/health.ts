@@ -3,7 +3,7 @@ import { isSameEndpoint, type Endpoint } from '../../../common/mysql/members.ts'
 import { REDIS_MASTER } from '../../../common/names.ts';
 import { parseInfo, sourceOf, type Info } from '../../../common/servers/redis/self-test.ts';
 import { quorumOf } from '../../../common/servers/redis/sentinel-group.ts';
-import { askRedis, keptConnection } from './ask.ts';
+import { askRedis, keptConnection } from './client.ts';
 
 export interface RedisTest {
   readonly endpoint: Endpoint;

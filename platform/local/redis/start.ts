@@ -9,7 +9,7 @@ import {
   type SentinelSettings,
 } from '../../../common/servers/redis/settings.ts';
 import { argvOf, type Program } from '../../../common/system/run.ts';
-import { currentMaster } from './ask.ts';
+import { currentMaster } from './client.ts';
 
 export interface RedisStart {
   readonly redisServer: Program;

@@ -1,6 +1,6 @@
 import { shardBasePort, shardConflict } from '../../../common/config/sections/shards.ts';
 import { setAt } from '../../../common/config/tree.ts';
-import { furtherShards, shardRepository } from '../../../common/deployment/shards.ts';
+import { furtherShards, shardRepository } from '../../../common/deployment/shard-names.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { membersText } from '../../../common/mysql/members.ts';
 import { NO_API, type LocalConfig } from '../stack/config.ts';

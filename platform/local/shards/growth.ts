@@ -1,15 +1,15 @@
-import { furtherShards } from '../../../common/deployment/shards.ts';
+import { furtherShards } from '../../../common/deployment/shard-names.ts';
 import { whyNotHealthy } from '../../maintenance/health.ts';
+import type { ObservedShard, ObservedShards, Shards } from '../../maintenance/shards/adapter.ts';
 import { checkGrowth } from '../../maintenance/shards/next.ts';
-import type { ObservedShard, ObservedShards, Shards } from '../../maintenance/shards/shards.ts';
 import type { Host } from '../stack/host.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { stackSpecs } from '../stack/specs.ts';
 import { gatewayInstallLaunch, growLaunch, shardMigrationLaunch } from '../stack/specs/programs.ts';
 import { runStep, type Step } from '../stack/step.ts';
+import type { ShardStacks } from './additional-shards.ts';
 import { checkShards } from './config.ts';
 import { shardDirectory, storedShards } from './paths.ts';
-import type { ShardStacks } from './shards.ts';
 import { hasJoined, markJoined } from './status.ts';
 
 type Report = (step: string) => void;

@@ -1,5 +1,5 @@
 import { backupMode } from '../../../common/config/sections/backup.ts';
-import { furtherShards } from '../../../common/deployment/shards.ts';
+import { furtherShards } from '../../../common/deployment/shard-names.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
@@ -20,9 +20,9 @@ import {
   type FetchProgress,
 } from '../programs/programs.ts';
 import { forgetMaster } from '../redis/start.ts';
+import type { BringUp } from '../shards/additional-shards.ts';
 import { checkShards } from '../shards/config.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
-import type { BringUp } from '../shards/shards.ts';
 import {
   endLeftovers,
   readRecord,

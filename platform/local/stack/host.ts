@@ -1,4 +1,4 @@
-import type { Shards } from '../../maintenance/shards/shards.ts';
+import type { Shards } from '../../maintenance/shards/adapter.ts';
 import type { StackStatus } from '../../status/view.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 import type { StackDependencies } from './specs/parts.ts';

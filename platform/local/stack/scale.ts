@@ -7,7 +7,7 @@ import { handOver, reconcileSentinels } from '../../../common/servers/redis/sent
 import type { Replica, Tiers } from '../../maintenance/scale/tiers.ts';
 import type { ProcessKind } from '../../status/process.ts';
 import { publishRedisAddresses } from '../redis/addresses.ts';
-import { currentMaster } from '../redis/ask.ts';
+import { currentMaster } from '../redis/client.ts';
 import { localSentinels } from '../redis/group.ts';
 import { forgetMaster } from '../redis/start.ts';
 import { STOP_ORDER, type ProcessSpec } from '../supervisor/spec.ts';

@@ -9,7 +9,7 @@ import type { ProcessStatus, ProcessView } from '../../status/process.ts';
 import { throttlingIn } from '../../status/throttling.ts';
 import type { StackStatus } from '../../status/view.ts';
 import { storedHistory } from '../history/read.ts';
-import { askRedis, type RedisRequest } from '../redis/ask.ts';
+import { askRedis, type RedisRequest } from '../redis/client.ts';
 import type { SupervisorEvent } from '../supervisor/supervisor.ts';
 import { observeVirtualIp } from '../virtual-ip/status.ts';
 import { pathsIn } from './layout.ts';

@@ -1,7 +1,7 @@
 import type { AccountDeclaration } from '../../../common/config/sections/accounts.ts';
 import type { Declaration } from '../../../common/config/sections/databases.ts';
 import { accountKey } from '../../../common/mysql/database-names.ts';
-import type { Wanted } from './home.ts';
+import type { Wanted } from './adapter.ts';
 import type { DatabasesRequest, Placed } from './next.ts';
 
 /** An entry of the setting `databases` or `accounts`. */

@@ -1,7 +1,7 @@
 import { UsageError } from '../../../common/terminal/command.ts';
 import { printable } from '../../../common/terminal/printable.ts';
 import { shellWord } from '../../../common/terminal/shell-word.ts';
-import { serverOf, urlOf, type Address } from './home.ts';
+import { serverOf, urlOf, type Address } from './adapter.ts';
 
 /*
  * Connection string formats for common drivers. Each works on the first login, with or without TLS.

@@ -1,7 +1,7 @@
 import type { Role } from '../../../common/mysql/database-names.ts';
 import { FOLLOW_DATABASE, OPERATOR_DATABASE } from '../../../common/names.ts';
 import { quoted } from '../../../common/sql/quote.ts';
-import type { Wanted } from './home.ts';
+import type { Wanted } from './adapter.ts';
 import type { Account } from './observe.ts';
 import type { Query } from './primary.ts';
 

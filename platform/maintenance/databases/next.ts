@@ -1,6 +1,6 @@
 import type { ErrorCode } from '../../../common/errors/codes.ts';
 import type { Decision } from '../operation.ts';
-import { keyOf, subjectOf, type Wanted } from './home.ts';
+import { keyOf, subjectOf, type Wanted } from './adapter.ts';
 
 export interface Placed extends Wanted {
   /**

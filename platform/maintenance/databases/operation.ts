@@ -1,7 +1,7 @@
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Operation } from '../operation.ts';
+import { keyOf, subjectOf, type Databases } from './adapter.ts';
 import { changeText } from './create.ts';
-import { keyOf, subjectOf, type Databases } from './home.ts';
 import {
   next,
   type CreateAction,

@@ -1,6 +1,6 @@
 import { Problem } from '../../../common/errors/problem.ts';
 import { accountKey } from '../../../common/mysql/database-names.ts';
-import type { Credentials } from './home.ts';
+import type { Credentials } from './adapter.ts';
 import { fingerprintOf, marked } from './marks.ts';
 import { accountsOf, type Account } from './observe.ts';
 import type { Primary, Query } from './primary.ts';

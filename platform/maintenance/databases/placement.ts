@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../../common/errors/problem.ts';
 import { newSecret } from '../../../common/security/secrets.ts';
+import { keyOf, subjectOf, type Databases, type Wanted } from './adapter.ts';
 import { anotherName, createDatabase, ensureDatabase, type Created } from './create.ts';
 import { accessChange } from './grants.ts';
-import { keyOf, subjectOf, type Databases, type Wanted } from './home.ts';
 import { accountsOf, hasDatabase } from './observe.ts';
 import { onPrimaries, onPrimary, type Query } from './primary.ts';
 

@@ -4,7 +4,7 @@ import { Problem } from '../../../common/errors/problem.ts';
 import { NO_TLS } from '../../../common/mysql-client/connections/encryption.ts';
 import type { DriverError } from '../../../common/mysql-client/errors.ts';
 import { RETRYABLE, UNAVAILABLE_ERRORS } from '../../../common/mysql/retryable-errors.ts';
-import type { Credentials, CredentialStore, Address, Databases } from './home.ts';
+import type { Credentials, CredentialStore, Address, Databases } from './adapter.ts';
 
 /** Runs one statement. @returns its rows, if it has any */
 export type Query = <Row>(sql: string, values?: readonly string[]) => Promise<readonly Row[]>;

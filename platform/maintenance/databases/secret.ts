@@ -7,10 +7,10 @@ import {
   serviceHost,
   WORKLOADS,
 } from '../../../common/deployment/kubernetes.ts';
-import { shardNamespace } from '../../../common/deployment/shards.ts';
+import { shardNamespace } from '../../../common/deployment/shard-names.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { ownerOf, secretNameOf } from '../../../common/mysql/database-names.ts';
-import { keyOf, urlOf, type Address, type Credentials } from './home.ts';
+import { keyOf, urlOf, type Address, type Credentials } from './adapter.ts';
 
 /* Reads and builds the Kubernetes Secret that holds the login of a database or an account. */
 

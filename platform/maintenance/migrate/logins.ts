@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Store } from '../../../common/deployment/store.ts';
 import type { SourceLogin } from '../../../data/migrate/server.ts';
 import type { Logins } from '../../../data/migrate/state.ts';
-import { serverOf } from '../databases/home.ts';
+import { serverOf } from '../databases/adapter.ts';
 
 /** Formats the source's address as `HOST:PORT`. */
 export const sourceName = ({ host, port }: SourceLogin): string =>

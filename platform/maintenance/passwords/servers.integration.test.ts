@@ -5,7 +5,7 @@ import { connectSql } from '../../../drills/harness/sql.ts';
 import { startRedis } from '../../../testing/fixtures/redis.ts';
 import { openReplication, value } from '../../../testing/harness/replication.ts';
 import { startMembers, TEST_PASSWORDS } from '../../../testing/harness/servers.ts';
-import { askRedis } from '../../local/redis/ask.ts';
+import { askRedis } from '../../local/redis/client.ts';
 import { addToMysql, addToRedis } from './servers.ts';
 
 const secrets = (prefix: string) =>

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { loadTimeZones } from '../../../common/servers/mysql/time-zones.ts';
+import { loadTimeZones } from '../../../common/servers/mysql/time-zones/time-zones.ts';
 import { argvOf, run } from '../../../common/system/run.ts';
 import { MigrationSession } from '../../../data/migrate/session.ts';
 import { testPrograms } from '../../../testing/harness/servers.ts';

@@ -2,7 +2,7 @@ import { Problem } from '../../../common/errors/problem.ts';
 import type { Observation, Unit } from '../installation.ts';
 import { wait, type Decision } from '../operation.ts';
 import { nextRestart } from '../rolling-restart.ts';
-import type { ObservedShard, ObservedShards } from './shards.ts';
+import type { ObservedShard, ObservedShards } from './adapter.ts';
 
 /**
  * Adding a shard fails once the shard's first backup has kept failing for this long. A running

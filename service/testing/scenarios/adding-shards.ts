@@ -12,7 +12,7 @@ import {
   stack,
   startWeb,
   useThreeShards,
-} from '../../../testing/fixtures/service/shards.ts';
+} from '../../../testing/fixtures/service/sharded-stack.ts';
 import { runService } from '../../../testing/fixtures/service/stack.ts';
 import { value } from '../../../testing/harness/replication.ts';
 import type { TestMember } from '../../../testing/harness/servers.ts';

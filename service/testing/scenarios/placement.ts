@@ -14,7 +14,7 @@ import {
   third,
   useThreeShards,
   variablesOf,
-} from '../../../testing/fixtures/service/shards.ts';
+} from '../../../testing/fixtures/service/sharded-stack.ts';
 import { SOURCE, type TestWeb, runService } from '../../../testing/fixtures/service/stack.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { value } from '../../../testing/harness/replication.ts';
@@ -28,7 +28,7 @@ const PATH = '/api/booking';
 const root = temporaryDirectory('holdfast-placement-');
 const source = join(root, 'service');
 cpSync(SOURCE, source, { recursive: true });
-for (const name of ['common', 'config', 'mysql-client', 'servers', 'node_modules', 'package.json'])
+for (const name of ['common', 'node_modules', 'package.json'])
   symlinkSync(join(SOURCE, '..', name), join(root, name));
 cpSync(join(source, 'property'), join(source, 'booking'), { recursive: true });
 const line = "export { routes as booking } from './booking/routes.ts';\n";

@@ -14,7 +14,7 @@ import {
   startWeb,
   third,
   useThreeShards,
-} from '../../../testing/fixtures/service/shards.ts';
+} from '../../../testing/fixtures/service/sharded-stack.ts';
 import { value } from '../../../testing/harness/replication.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { Cursors } from '../../resource/parameters.ts';

@@ -10,7 +10,7 @@ import {
   startWeb,
   third,
   useThreeShards,
-} from '../../../testing/fixtures/service/shards.ts';
+} from '../../../testing/fixtures/service/sharded-stack.ts';
 import { idRange } from '../../shards/map.ts';
 import { ask } from '../http.ts';
 

@@ -11,7 +11,7 @@ import { get, trafficOf, type TrafficRequest } from '../load/traffic.ts';
 import { wrk } from '../load/wrk.ts';
 import { rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
-import { threeShards } from '../servers/shards.ts';
+import { threeShards } from '../servers/sharded-stack.ts';
 import { PAGE, ROWS, stack } from '../servers/stack.ts';
 import { POST, PROPERTY } from './writes.ts';
 

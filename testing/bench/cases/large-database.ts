@@ -2,8 +2,8 @@ import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DRILL_LOAD, type LoadOptions, startLoad } from '../../../drills/api/load/load.ts';
 import { newMarker } from '../../../drills/run.ts';
-import type { OwnStack } from '../../../drills/stack/own.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
+import type { OwnStack } from '../../../drills/stack/temporary-stack.ts';
 import { fill, requireSpace } from '../large/fill.ts';
 import { type Observed, Observer } from '../large/observer.ts';
 import {

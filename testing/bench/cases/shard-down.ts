@@ -10,7 +10,7 @@ import { shardOfId } from '../../../service/shards/map.ts';
 import type { LoadResult } from '../load/result.ts';
 import { rowOf } from '../results.ts';
 import { alternate, type Case, type Subject } from '../rounds.ts';
-import { threeShards } from '../servers/shards.ts';
+import { threeShards } from '../servers/sharded-stack.ts';
 import { PROPERTY } from './writes.ts';
 
 const DOWN = 2;

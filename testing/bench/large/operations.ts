@@ -6,9 +6,9 @@ import { until } from '../../../common/async/wait.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
 import { signalProcess } from '../../../common/system/processes.ts';
 import { startCli } from '../../../drills/harness/cli.ts';
-import type { OwnStack } from '../../../drills/stack/own.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
 import { primaryOf, withSql } from '../../../drills/stack/table.ts';
+import type { OwnStack } from '../../../drills/stack/temporary-stack.ts';
 import { backupStatus } from './observer.ts';
 
 /* The operations that the `large-database` benchmark times. */

@@ -1,7 +1,7 @@
 import { addAbortListener } from 'node:events';
 import { startCli, stdoutOf } from '../../../drills/harness/cli.ts';
-import { OwnStack } from '../../../drills/stack/own.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
+import { OwnStack } from '../../../drills/stack/temporary-stack.ts';
 import { type PlainServer, startPlainServer } from '../../harness/stock-server.ts';
 import type { BenchContext } from '../rounds.ts';
 

@@ -2,8 +2,8 @@ import type { TimedRequest } from '../../../drills/api/load/requests.ts';
 import { CONNECTIONS, Fleet } from '../../../drills/fleet/fleet.ts';
 import { onThisMachine } from '../../../drills/fleet/local.ts';
 import { applyConditions } from '../../../drills/production/conditions.ts';
-import { OwnStack, type OwnStackOptions } from '../../../drills/stack/own.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
+import { OwnStack, type OwnStackOptions } from '../../../drills/stack/temporary-stack.ts';
 import type { TestBed } from './test-bed.ts';
 
 interface StartedStack extends AsyncDisposable {

@@ -1,4 +1,4 @@
-import { discard, keep } from '../../../operator/data-orders.ts';
+import { discard, keep } from '../../../operator/data-commands.ts';
 import type { ModelMember, World } from '../model.ts';
 import { declareGtids, receiveStaleAck, resetGtids, writeUnlogged } from '../mysql/bypass.ts';
 import { emptyDisk } from '../mysql/disk.ts';

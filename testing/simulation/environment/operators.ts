@@ -1,7 +1,7 @@
 import { USERS } from '../../../common/names.ts';
 import type { Context } from '../../../operator/act/context.ts';
 import { assemble } from '../../../operator/assemble.ts';
-import type { keep } from '../../../operator/data-orders.ts';
+import type { keep } from '../../../operator/data-commands.ts';
 import type { ControlLoop } from '../../../operator/loop.ts';
 import { NO_NOTICE, type Clock, type Platform, type Tally } from '../../../operator/ports.ts';
 import type { World } from '../model.ts';

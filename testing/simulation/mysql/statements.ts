@@ -7,32 +7,38 @@ import {
 } from '../../../operator/mysql/applier.ts';
 import { BACKTICKS_STATEMENT, PREPARED_STATEMENT } from '../../../operator/mysql/before-clone.ts';
 import { TRIAL_CLONE_STATEMENT, XA_COUNT_STATEMENT } from '../../../operator/mysql/clone.ts';
-import { TABLESPACES_STATEMENT, VOLUME_STATEMENT } from '../../../operator/mysql/disk-space.ts';
-import { FILE_CHECK_STATEMENT } from '../../../operator/mysql/file-check.ts';
-import { PAGE_IO_STATEMENT, WAITS_STATEMENT } from '../../../operator/mysql/file-io.ts';
-import {
-  CATALOG_STATEMENT,
-  SESSIONS_STATEMENT,
-  VARIABLES_STATEMENT,
-} from '../../../operator/mysql/inspection.ts';
-import { LOAD_STATEMENT } from '../../../operator/mysql/load.ts';
 import {
   CLONER,
   RELEASE_CLONE_LOCK,
   TAKE_CLONE_LOCK,
-} from '../../../operator/mysql/member-lock.ts';
-import { THREADS_STATEMENT } from '../../../operator/mysql/process-list.ts';
+} from '../../../operator/mysql/locks/member-lock.ts';
 import {
   KILL_STATEMENT,
   ORDER_STATEMENT,
   REQUESTS_STATEMENT,
 } from '../../../operator/mysql/rewind-messages.ts';
 import {
+  TABLESPACES_STATEMENT,
+  VOLUME_STATEMENT,
+} from '../../../operator/mysql/status/disk-space.ts';
+import { FILE_CHECK_STATEMENT } from '../../../operator/mysql/status/file-check.ts';
+import { PAGE_IO_STATEMENT, WAITS_STATEMENT } from '../../../operator/mysql/status/file-io.ts';
+import {
+  CATALOG_STATEMENT,
+  SESSIONS_STATEMENT,
+  VARIABLES_STATEMENT,
+} from '../../../operator/mysql/status/inspection.ts';
+import { LOAD_STATEMENT } from '../../../operator/mysql/status/load.ts';
+import { THREADS_STATEMENT } from '../../../operator/mysql/status/process-list.ts';
+import {
   STATUS_STATEMENT,
   STATUS_STATEMENT_OLD,
   STATUS_STATEMENT_WITHOUT_ROW,
-} from '../../../operator/mysql/status.ts';
-import { TRANSACTIONS_STATEMENT, WRITERS_STATEMENT } from '../../../operator/mysql/writers.ts';
+} from '../../../operator/mysql/status/status.ts';
+import {
+  TRANSACTIONS_STATEMENT,
+  WRITERS_STATEMENT,
+} from '../../../operator/mysql/status/writers.ts';
 import { WORKERS_STATEMENT } from '../../../operator/scheduler/statements.ts';
 import type { Mysqld, Handler } from '../model.ts';
 import {

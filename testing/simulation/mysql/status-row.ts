@@ -1,5 +1,5 @@
 import { RECEIVED_TRACE_LEVEL } from '../../../common/mysql/durability.ts';
-import type { RawStatus } from '../../../operator/mysql/raw-status.ts';
+import type { RawStatus } from '../../../operator/mysql/status/raw-status.ts';
 import type { ModelMember, Mysqld } from '../model.ts';
 
 const DURABLE = {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { storedName } from '../../../../common/mysql/stored-names.ts';
-import type { Fingerprints } from '../../../../common/servers/mysql/fingerprints.ts';
+import type { Fingerprints } from '../../../../common/servers/mysql/fingerprints/fingerprints.ts';
 import { quoted } from '../../../../common/sql/quote.ts';
 import { readDatabases, readObjects, type SchemaObject } from '../../copy/objects.ts';
 import { systemZoneOn } from '../../copy/time-zone.ts';

@@ -1,7 +1,6 @@
 import { DEFAULTS } from '../../../../common/config/settings.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
 import { CACHE_DIR } from '../../../../common/paths.ts';
-import { defaultZoneStatements } from '../../../../common/servers/mysql/default-time-zone.ts';
 import { memberDirectory } from '../../../../common/servers/mysql/files.ts';
 import type { UserOptions } from '../../../../common/servers/mysql/options.ts';
 import { keepReserve } from '../../../../common/servers/mysql/reserve.ts';
@@ -9,6 +8,7 @@ import { killOnRequest } from '../../../../common/servers/mysql/rewind.ts';
 import { renderSettings } from '../../../../common/servers/mysql/settings.ts';
 import { prepareMember, RESTART_CODE } from '../../../../common/servers/mysql/start.ts';
 import { askMysqldToEnd, drainReaders } from '../../../../common/servers/mysql/stop.ts';
+import { defaultZoneStatements } from '../../../../common/servers/mysql/time-zones/default-time-zone.ts';
 import type { Program } from '../../../../common/system/run.ts';
 import { dropOldBinlogs } from '../../mysql/kept-binlogs.ts';
 import { usesLowerCaseNames } from '../../mysql/name-case.ts';

@@ -313,7 +313,7 @@ export const gatewayInstallLaunch = (
   { dataDir, config }: { readonly dataDir: string; readonly config: { readonly basePort: number } },
   shard: number,
 ): Launch =>
-  ownLaunch('gateway/install-process.ts', {
+  ownLaunch('gateway/procedures/install-process.ts', {
     MYSQL_MEMBERS: membersText(membersFrom(shardBasePort(config.basePort, shard))),
     MYSQL_OPERATOR_PASSWORD: readSecrets(pathsIn(shardDirectory(dataDir, shard)).secrets).mysql
       .operator,
@@ -359,6 +359,9 @@ export function setupLaunches(parts: StackDependencies): Readonly<Record<string,
     ...(gatewayAddress(settings) && {
       "installing the gateway's procedures": gatewayInstallLaunch(parts, 0),
     }),
-    'loading the time zones': migrationLaunch('common/servers/mysql/time-zones-process.ts', parts),
+    'loading the time zones': migrationLaunch(
+      'common/servers/mysql/time-zones/time-zones-process.ts',
+      parts,
+    ),
   };
 }

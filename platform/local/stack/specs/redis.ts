@@ -1,7 +1,7 @@
 import { type Endpoint } from '../../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
 import { redisProblem, sentinelProblem } from '../../../../common/servers/redis/self-test.ts';
-import { currentMaster } from '../../redis/ask.ts';
+import { currentMaster } from '../../redis/client.ts';
 import { correctRole, redisSelfTest, type RedisTest } from '../../redis/health.ts';
 import { prepareRedis, prepareSentinel } from '../../redis/start.ts';
 import type { HealthSpec, Launch, ProcessSpec } from '../../supervisor/spec.ts';

@@ -1,0 +1,98 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { MemberPool } from '../../common/mysql-client/connections/connections.ts';
+import type { Log } from '../../common/mysql-client/log.ts';
+import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
+import { OPERATOR_DATABASE, USERS } from '../../common/names.ts';
+import { CREATE_BARRIER_TABLE } from './barrier.ts';
+import { GRANTS_TO_GATEWAY, ROUTINES } from './index.ts';
+import { CREATE_LEASE_TABLE } from './leases.ts';
+import { KEY_PLACEHOLDER, TICKET_KEY } from './sessions.ts';
+import { CREATE_ZONE_MARKERS, LOG_TIME_ZONE } from './time-zone.ts';
+
+const LIMITS = { deadlineMs: 10_000 };
+const POLL_MS = 1000;
+const ER_SP_ALREADY_EXISTS = 1304;
+
+const EXISTING = `SELECT CONCAT(routine_schema, '.', routine_name) AS name
+  FROM information_schema.routines WHERE routine_schema = '${OPERATOR_DATABASE}'`;
+
+const MAY_TAG = `SELECT DISTINCT 1 FROM information_schema.user_privileges
+  WHERE grantee = ? AND privilege_type = 'TRANSACTION_GTID_TAG'`;
+
+const mayTag = (pool: MemberPool): Promise<boolean> =>
+  pool.run(MAY_TAG, [`'${USERS.operator}'@'%'`], LIMITS).then(
+    ({ sets }) => sets[0]?.length === 1,
+    () => false,
+  );
+
+/**
+ * Waits until the operator's account, the DEFINER of the gateway's procedures, has the privileges
+ * for those procedures on all members. Each member grants the privileges at startup, so during a
+ * holdfast upgrade they are missing until the member restarts. Without the privileges, the gateway
+ * could neither open a session on that member nor move one to it.
+ */
+async function waitForUpgrade(topology: Topology, log: Log): Promise<Primary> {
+  const { signal } = new AbortController();
+  let logged = '';
+  for (;;) {
+    const primary = await topology.waitForPrimary(signal);
+    const pools = [primary.pool, ...topology.replicas()];
+    const granted = await Promise.all(pools.map(mayTag));
+    const members = pools.filter((_, index) => !granted[index]).map(({ member }) => member.name);
+    if (members.length === 0) return primary;
+    if (members.join() !== logged)
+      log.info({ members }, 'Waiting until these members have restarted with this release');
+    logged = members.join();
+    await sleep(POLL_MS);
+  }
+}
+
+/**
+ * Replaces the placeholder in a routine's CREATE statement with the secret key for authorizing the
+ * use of GTID tags. The key is read back from the primary, because another installer running
+ * concurrently might have stored a different key first.
+ */
+async function withKey(create: string, writes: Primary['writes']): Promise<string> {
+  if (!create.includes(KEY_PLACEHOLDER)) return create;
+  const { sets } = await writes.run(`SELECT ${TICKET_KEY}() AS secret`, [], LIMITS);
+  return create.replace(KEY_PLACEHOLDER, String(sets[0]?.[0]?.['secret']));
+}
+
+async function createMissing({ writes }: Primary): Promise<void> {
+  for (const create of [CREATE_BARRIER_TABLE, CREATE_LEASE_TABLE])
+    await writes.run(create, [], LIMITS);
+  const [rows = []] = (await writes.run(EXISTING, [], LIMITS)).sets;
+  for (const [name, create] of Object.entries(ROUTINES)) {
+    if (rows.some((row) => row['name'] === name)) continue;
+    if (name === LOG_TIME_ZONE)
+      for (const sql of CREATE_ZONE_MARKERS) await writes.run(sql, [], LIMITS);
+    await writes.run(await withKey(create, writes), [], LIMITS).catch((error: unknown) => {
+      if ((error as { readonly errno?: number }).errno !== ER_SP_ALREADY_EXISTS) throw error;
+    });
+  }
+  for (const grant of GRANTS_TO_GATEWAY) await writes.run(grant, [], LIMITS);
+}
+
+/**
+ * Whether the member is still the writable primary. If it is not, the procedures must be installed
+ * again: a primary that is being demoted can report success for a commit that never replicated.
+ */
+async function isStillPrimary({ writes, epoch, epochTable }: Primary): Promise<boolean> {
+  const sql = `SELECT 1 FROM ${epochTable} WHERE epoch = ? AND NOT @@read_only AND NOT @@offline_mode`;
+  return (await writes.run(sql, [epoch], LIMITS)).sets[0]?.length === 1;
+}
+
+/**
+ * Creates the gateway's missing stored procedures on the primary. Safe to repeat after any failure,
+ * and to run concurrently.
+ * @param topology must connect with the operator's account
+ * @throws the MySQL driver's error if a statement fails
+ */
+export async function installProcedures(topology: Topology, log: Log): Promise<void> {
+  for (;;) {
+    const primary = await waitForUpgrade(topology, log);
+    await createMissing(primary);
+    if (await isStillPrimary(primary)) return;
+    await sleep(POLL_MS);
+  }
+}

@@ -1,0 +1,78 @@
+import { OPERATOR_API } from '../common/deployment/operator-api.ts';
+import { RequestError } from '../common/errors/api-error.ts';
+import { count, formatGtidSet } from '../common/gtid/set.ts';
+import type { JsonResponse, Order } from '../common/system/status-server.ts';
+import type { Context } from './act/context.ts';
+import { finishPending, verify, type Comparing } from './compare/commands.ts';
+import { checkNotHeld, discard, keep, type DataOrder } from './data-commands.ts';
+import type { ControlLoop } from './loop.ts';
+import { runSwitchover, switchover } from './switchover.ts';
+
+/**
+ * The handlers of the administrator's commands, keyed by HTTP path.
+ * @param comparing absent in the simulation, whose members have no rows
+ */
+export const ordersOf = (
+  context: Context,
+  loop: ControlLoop,
+  comparing?: Comparing,
+): Readonly<Record<string, Order>> => ({
+  [OPERATOR_API.pause]: () => pause(context, loop),
+  [OPERATOR_API.resume]: () => resume(context, loop),
+  [OPERATOR_API.switchover]: async (body) => {
+    const to = readText(body, 'to');
+    const force = readText(body, 'force') === 'yes';
+    if (!force && comparing !== undefined) await finishPending(comparing, to);
+    return runSwitchover(context, loop, { to, force, check: () => checkNotHeld(loop, to) });
+  },
+  ...(comparing && {
+    [OPERATOR_API.verify]: (body: unknown) =>
+      verify(comparing, Number(readText(body, 'since')) || Date.now()),
+  }),
+  [OPERATOR_API.keepData]: (body) => keep(context, loop, dataOrder(context, loop, body)),
+  [OPERATOR_API.discardData]: (body) => discard(context, loop, dataOrder(context, loop, body)),
+  [OPERATOR_API.failover]: (body) => failover(loop, readText(body, 'plan')),
+});
+
+const dataOrder = (context: Context, loop: ControlLoop, body: unknown): DataOrder => ({
+  member: readText(body, 'member'),
+  isConfirmed: readText(body, 'confirm') === 'yes',
+  switchover: (to) => switchover(context, loop, to),
+});
+
+async function pause({ journal, platform }: Context, loop: ControlLoop): Promise<JsonResponse> {
+  await platform.recordPause(true);
+  loop.nudge();
+  journal.note(
+    'OPERATOR_PAUSED',
+    'An administrator paused the operator: no failover or repair runs until it is resumed',
+  );
+  return {
+    text:
+      'The operator is paused. It keeps monitoring, ' +
+      'but runs no failover or repair until it is resumed.',
+  };
+}
+
+async function resume({ journal, platform }: Context, loop: ControlLoop): Promise<JsonResponse> {
+  await platform.recordPause(false);
+  loop.nudge();
+  journal.note('OPERATOR_RESUMED', 'An administrator resumed the operator');
+  return { text: 'The operator is resumed. Automatic failover and repair are enabled.' };
+}
+
+/** Without a plan ID, describes what a forced failover would lose. With one, runs that plan. */
+async function failover(loop: ControlLoop, id: string | undefined): Promise<JsonResponse> {
+  const plan = id === undefined ? loop.planLoss() : await loop.acceptLoss(id);
+  const { member, epoch, lost, away } = plan;
+  const text = id === undefined ? plan.text : `${member} is the primary of epoch ${epoch}.`;
+  return { text, plan: plan.id, member, lost: formatGtidSet(lost), lostCount: count(lost), away };
+}
+
+/** Reads a string field of the request's JSON body; undefined if it is absent. */
+function readText(body: unknown, key: string): string | undefined {
+  if (typeof body !== 'object' || body === null) return undefined;
+  const value = (body as Readonly<Record<string, unknown>>)[key];
+  if (value === undefined || typeof value === 'string') return value;
+  throw new RequestError('INVALID_ARGUMENT', `"${key}" must be a string.`);
+}

@@ -1,0 +1,60 @@
+import type { DurableSettings } from '../settings.ts';
+
+export interface RawReceiver {
+  readonly state: string;
+  readonly host: string;
+  readonly port: number;
+  readonly auto: string;
+  readonly received: string;
+  readonly errorNumber: number;
+  readonly error: string;
+  readonly heartbeat: number | null;
+  readonly queued: number | null;
+  readonly queueing: number | null;
+  readonly writing: boolean;
+}
+
+/** The result of {@link STATUS_STATEMENT}. */
+export interface RawStatus {
+  readonly serverUuid: string;
+  /** The MySQL version, including its build suffix, such as `9.7.4-2`. */
+  readonly version: string;
+  readonly executed: string;
+  readonly purged: string;
+  readonly readOnly: number;
+  readonly superReadOnly: number;
+  readonly offline: number;
+  readonly source: number;
+  readonly trace: number;
+  readonly sourceTrace?: number;
+  readonly sessions: {
+    readonly waiting: number;
+    readonly unacknowledged: number;
+    readonly sending: number;
+  } | null;
+  /**
+   * A primary's disk activity counters. They are null on a member that holdfast 0.2.0 or older has
+   * started.
+   */
+  readonly disk: { readonly binlogBytes: number | null; readonly syncs: number | null } | null;
+  readonly receiver: RawReceiver | null;
+  readonly applier: {
+    readonly running: string;
+    readonly error: string;
+    readonly applying: number | null;
+  } | null;
+  readonly promise: {
+    readonly host: string;
+    readonly user: string;
+    readonly mark?: string;
+    readonly guarantor?: string;
+    readonly starts?: string;
+  } | null;
+  readonly filters?: number;
+  readonly row: {
+    readonly epoch: number;
+    readonly member: string;
+    readonly serverUuid: string;
+  } | null;
+  readonly durable: DurableSettings;
+}
