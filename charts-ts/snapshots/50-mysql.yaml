@@ -659,7 +659,7 @@ spec:
         - command:
             - sh
             - -c
-            - cp -RL /usr/local/bin/node package.json run.ts node_modules backup common config servers mysql-client operator migrate maintenance /tools
+            - cp -RL /usr/local/bin/node package.json run.ts node_modules common data operator platform /tools
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
           name: copy-node

@@ -17,13 +17,13 @@ export const DURABILITY_MUTANTS = [
     rule:
       'A replica that restarted with an unsynced relay log counts toward a quorum only with its ' +
       'guarantor.',
-    edits: [edit('decide/witness', 'name === status.guarantor', "name !== ''")],
+    edits: [edit('decide/failover/witness', 'name === status.guarantor', "name !== ''")],
   },
   {
     name: 'guarantor-ignored',
     scenario: 'forgotten-by-all',
     rule: 'A restarted replica counts toward a quorum if its guarantor is present.',
-    edits: [edit('decide/witness', 'name === status.guarantor', "name === ''")],
+    edits: [edit('decide/failover/witness', 'name === status.guarantor', "name === ''")],
   },
   {
     name: 'judged-by-new-mode',
@@ -61,7 +61,7 @@ export const DURABILITY_MUTANTS = [
     rule: 'A restarted replica is a witness again only once it has caught up.',
     edits: [
       edit(
-        'act/rejoin',
+        'act/repair/rejoin',
         'const own = await stopAndApply(',
         'await enterMode(context, reseeding);\nconst own = await stopAndApply(',
       ),

@@ -116,7 +116,7 @@ const FENCES: readonly Mutant[] = [
         'if (others.length > 0)',
       ),
       act(
-        'look',
+        'poll-quorum',
         "verdict.kind === 'too-few' && accept === undefined",
         "verdict.kind === 'too-few' && seen.length === 0",
       ),
@@ -158,7 +158,7 @@ const EPOCHS: readonly Mutant[] = [
       'confirm that there is no later epoch.',
     edits: [
       act(
-        'rejoin',
+        'repair/rejoin',
         '  if (own.promise === undefined) await checkNoLaterEpoch(context, task);\n',
         '',
       ),
@@ -176,7 +176,7 @@ const EPOCHS: readonly Mutant[] = [
     rule: 'An election compares epoch rows before GTID sets.',
     edits: [
       decide(
-        'election',
+        'failover/election',
         'voters.filter((member) => epochOf(member) === top)',
         'voters.filter(() => top >= 0)',
       ),
@@ -188,7 +188,7 @@ const EPOCHS: readonly Mutant[] = [
     rule: 'Errant transactions on a member with the latest epoch row do not block an election.',
     edits: [
       decide(
-        'election',
+        'failover/election',
         'complete.length > 0 ? complete : withWholeHistory(contenders)',
         'complete',
       ),
@@ -200,7 +200,7 @@ const EPOCHS: readonly Mutant[] = [
     rule: 'The elected member has all transactions of the other fenced members.',
     edits: [
       decide(
-        'election',
+        'failover/election',
         'fenced.every((other) => contains(status.executed, everything(other)))',
         'fenced.some((other) => contains(status.executed, everything(other)))',
       ),
@@ -211,8 +211,12 @@ const EPOCHS: readonly Mutant[] = [
     scenario: 'late-appliers',
     rule: 'Relay logs are applied before a member is elected.',
     edits: [
-      decide('election', 'if (waiting.length > 0)', 'if (waiting.length > 9)'),
-      decide('election', 'return holdingBack.length > 0 ?', 'return holdingBack.length > 9 ?'),
+      decide('failover/election', 'if (waiting.length > 0)', 'if (waiting.length > 9)'),
+      decide(
+        'failover/election',
+        'return holdingBack.length > 0 ?',
+        'return holdingBack.length > 9 ?',
+      ),
     ],
   },
   {
@@ -240,7 +244,7 @@ const LOCKS: readonly Mutant[] = [
     name: 'no-locks',
     scenario: 'half-open-lock',
     rule: 'Every command runs in the session that holds the lock.',
-    edits: [mysql('member-lock', "row?.['got'] === 1", "row?.['got'] !== undefined")],
+    edits: [mysql('locks/member-lock', "row?.['got'] === 1", "row?.['got'] !== undefined")],
   },
   {
     name: 'no-quorum-of-locks',
@@ -248,7 +252,7 @@ const LOCKS: readonly Mutant[] = [
     rule: 'An operator acts only while it holds N − A locks.',
     edits: [
       mysql(
-        'locks',
+        'locks/locks',
         'return this.all.filter(({ held }) => held).length >= this.#needed;',
         'return this.all.some(({ held }) => held);',
       ),
@@ -258,20 +262,24 @@ const LOCKS: readonly Mutant[] = [
     name: 'sleeper-keeps-locks',
     scenario: 'sleepy-operator',
     rule: 'The Lease holder kills the sessions in which another operator holds locks.',
-    edits: [mysql('member-lock', 'if (id > 0 && id !== this.#session?.id)', 'if (id < 0)')],
+    edits: [mysql('locks/member-lock', 'if (id > 0 && id !== this.#session?.id)', 'if (id < 0)')],
   },
   {
     name: 'clone-unnoticed',
     scenario: 'clone-outlives-operator-kill',
     rule: "An operator leaves a member alone while another operator's CLONE runs.",
-    edits: [mysql('member-lock', "Number(row['cloner'] ?? 0)", '0')],
+    edits: [mysql('locks/member-lock', "Number(row['cloner'] ?? 0)", '0')],
   },
   {
     name: 'kill-without-lease',
     scenario: 'sleepy-operator',
     rule: "Only the Lease holder kills another operator's sessions.",
     edits: [
-      mysql('locks', 'await platform.mayTakeLocks()', '(await platform.mayTakeLocks()) || true'),
+      mysql(
+        'locks/locks',
+        'await platform.mayTakeLocks()',
+        '(await platform.mayTakeLocks()) || true',
+      ),
     ],
   },
 ];
@@ -295,7 +303,7 @@ const DEMOTIONS: readonly Mutant[] = [
     rule: "A rejoining member serves no reads until its GTIDs are compared with the primary's.",
     edits: [
       act(
-        'rejoin',
+        'repair/rejoin',
         '  signal.throwIfAborted();\n  const reseeding',
         '  await control.openAsReplica();\n  const reseeding',
       ),
@@ -307,7 +315,7 @@ const DEMOTIONS: readonly Mutant[] = [
     rule: 'Half-promoted members, and a primary that hands over, are demoted and follow.',
     edits: [
       decide(
-        'followers',
+        'failover/followers',
         'keepsRelayLog(member.status, primary.address) && contains(',
         '!needsDemotion(member.status) && keepsRelayLog(member.status, primary.address) && contains(',
       ),
@@ -320,7 +328,7 @@ const WIPES: readonly Mutant[] = [
     name: 'wipe-without-copies',
     scenario: 'last-copy-wiped',
     rule: 'A member is wiped only if enough other members have all transactions.',
-    edits: [decide('wipe', 'if (copies.length >= needed)', 'if (copies.length >= 0)')],
+    edits: [decide('repair/wipe', 'if (copies.length >= needed)', 'if (copies.length >= 0)')],
   },
   {
     name: 'wipe-while-receiving',
@@ -328,7 +336,7 @@ const WIPES: readonly Mutant[] = [
     rule: 'A member receives no transactions between the decision to wipe it and the wipe.',
     edits: [
       act(
-        'rejoin',
+        'repair/rejoin',
         'stopReceiver();\n  const isItsSource',
         'startReceiver();\n  const isItsSource',
       ),
@@ -338,7 +346,7 @@ const WIPES: readonly Mutant[] = [
     name: 'wipe-without-restart',
     scenario: 'errant-through-a-chain',
     rule: 'Before a wipe the member is restarted, so that its last binlog is kept.',
-    edits: [act('reseed', 'logged.size === 0 ||', 'logged.size >= 0 ||')],
+    edits: [act('repair/reseed', 'logged.size === 0 ||', 'logged.size >= 0 ||')],
   },
   {
     name: 'wipes-side-by-side',
@@ -350,13 +358,13 @@ const WIPES: readonly Mutant[] = [
     name: 'given-up-copies',
     scenario: 'copy-on-the-way-out',
     rule: 'A member that is marked for wiping does not count as a copy.',
-    edits: [decide('wipe', '!status.isGivenUp && ', '')],
+    edits: [decide('repair/wipe', '!status.isGivenUp && ', '')],
   },
   {
     name: 'errant-donor',
     scenario: 'errant-through-a-chain',
     rule: 'A CLONE donor has no transaction that the primary lacks.',
-    edits: [decide('donor', '!isErrant &&', '')],
+    edits: [decide('repair/donor', '!isErrant &&', '')],
   },
   {
     name: 'wiped-counts-at-once',
@@ -364,7 +372,7 @@ const WIPES: readonly Mutant[] = [
     rule: 'A wiped member counts toward a quorum only after it has caught up.',
     edits: [
       act(
-        'rejoin',
+        'repair/rejoin',
         '  await countingCrash(control,',
         '  await controlOf(context, member).promise(Math.max(own.row?.epoch ?? 1, ' +
           'own.promise?.epoch ?? 1), own.serverUuid);\n' +
@@ -431,14 +439,18 @@ const TRUST: readonly Mutant[] = [
     scenario: 'last-copy-wiped',
     rule: 'A member with a broken applier goes on receiving while its re-seed must wait.',
     edits: [
-      act('rejoin', 'isItsSource ? control.startReceiver()', 'isItsSource ? Promise.resolve()'),
+      act(
+        'repair/rejoin',
+        'isItsSource ? control.startReceiver()',
+        'isItsSource ? Promise.resolve()',
+      ),
     ],
   },
   {
     name: 'broken-member-never-repointed',
     scenario: 'two-broken-appliers',
     rule: 'A member with a broken applier and a redundant relay log follows the new primary.',
-    edits: [decide('wipe', 'contains(primarySet, data) &&', 'data.size < 0 &&')],
+    edits: [decide('repair/wipe', 'contains(primarySet, data) &&', 'data.size < 0 &&')],
   },
 ];
 
@@ -447,7 +459,7 @@ const OLD_COMMITS: readonly Mutant[] = [
     name: 'rollback-follows-a-deposed-primary',
     scenario: 'rollback-beside-a-deposed-primary',
     rule: 'To roll a transaction back, a member never follows one that may have hung commits.',
-    edits: [act('half-received', '!needsDemotion(one.status) && ', '')],
+    edits: [act('repair/half-received', '!needsDemotion(one.status) && ', '')],
   },
   {
     name: 'promotion-marks-no-errant',
@@ -460,21 +472,21 @@ const OLD_COMMITS: readonly Mutant[] = [
     scenario: 'errant-after-repair',
     rule: 'An errant member that waits for its re-seed is marked, and cannot be elected.',
     edits: [
-      act('rejoin', 'await control.markErrant(own);', ''),
-      act('rejoin', 'await controlOf(context, member).markErrant(status);', ';'),
+      act('repair/rejoin', 'await control.markErrant(own);', ''),
+      act('repair/rejoin', 'await controlOf(context, member).markErrant(status);', ';'),
     ],
   },
   {
     name: 'unmarked-errant-wins',
     scenario: 'errant-through-a-chain',
     rule: 'A member with transactions that the writer of its epoch row lacks is not elected.',
-    edits: [decide('election', 'return isErrant ?', 'return false ?')],
+    edits: [decide('failover/election', 'return isErrant ?', 'return false ?')],
   },
   {
     name: 'copy-of-an-errant-wins',
     scenario: 'chain-without-its-primary',
     rule: 'A member that has all transactions of an errant member is not elected.',
-    edits: [decide('election', '!isEligible(other) &&', 'false &&')],
+    edits: [decide('failover/election', '!isEligible(other) &&', 'false &&')],
   },
   {
     name: 'inspects-half-open',
@@ -492,7 +504,7 @@ const OLD_COMMITS: readonly Mutant[] = [
     name: 'clone-without-room',
     scenario: 'no-room-for-a-clone',
     rule: 'A member is erased only if the clone fits on its disk.',
-    edits: [act('check-clone', 'missing <= 0', 'missing <= Infinity')],
+    edits: [act('repair/check-clone', 'missing <= 0', 'missing <= Infinity')],
   },
 ];
 
@@ -501,14 +513,14 @@ const BYPASSES: readonly Mutant[] = [
     name: 'unlogged-wiped',
     scenario: 'unlogged-a-moment-ago',
     rule: 'A member with unlogged data is not re-seeded.',
-    edits: [act('reseed', 'if (held !== undefined)', "if (held === '')")],
+    edits: [act('repair/reseed', 'if (held !== undefined)', "if (held === '')")],
   },
   {
     name: 'unlogged-unrecorded',
     scenario: 'unlogged-and-errant',
     rule: 'A replication bypass is recorded before a restart of mysqld erases the evidence.',
     edits: [
-      decide('integrity', 'return mark === undefined ? []', 'return mark !== null ? []'),
+      decide('repair/integrity', 'return mark === undefined ? []', 'return mark !== null ? []'),
       observe('inspector', 'bypass ?? before?.bypass', 'bypass'),
     ],
   },
@@ -518,7 +530,7 @@ const BYPASSES: readonly Mutant[] = [
     rule: 'A member is inspected right before its re-seed.',
     edits: [
       act(
-        'hold',
+        'repair/hold',
         'own = await holdIfNeeded(context, member)',
         'own = await controlOf(context, member).status()',
       ),
@@ -528,31 +540,31 @@ const BYPASSES: readonly Mutant[] = [
     name: 'purged-counts-as-saved',
     scenario: 'declared-on-a-replica',
     rule: 'Errant transactions that are in no binlog are not saved.',
-    edits: [act('hold', 'unsaved.size > 0', 'unsaved.size < 0')],
+    edits: [act('repair/hold', 'unsaved.size > 0', 'unsaved.size < 0')],
   },
   {
     name: 'declared-gtids-stay',
     scenario: 'dump-kept',
     rule: "Replicas get the GTIDs that were added to the primary's.",
-    edits: [decide('integrity', 'primary.status).size === 0', 'primary.status).size >= 0')],
+    edits: [decide('repair/integrity', 'primary.status).size === 0', 'primary.status).size >= 0')],
   },
   {
     name: 'kept-only-once',
     scenario: 'kept-and-emptied',
     rule: 'An empty member gets unlogged data that was kept earlier.',
-    edits: [decide('unlogged', "generation !== '' &&", "primary.mark.state === 'keep' &&")],
+    edits: [decide('repair/unlogged', "generation !== '' &&", "primary.mark.state === 'keep' &&")],
   },
   {
     name: 'reset-unseen',
     scenario: 'reset-primary-unwatched',
     rule: 'A member whose GTID set was reset gives up its data.',
-    edits: [mysql('gap', 'if (isReset)', 'if (isReset && filters > 0)')],
+    edits: [mysql('status/gap', 'if (isReset)', 'if (isReset && filters > 0)')],
   },
   {
     name: 'reset-hidden-by-commits',
     scenario: 'reset-primary-and-commits',
     rule: 'A primary whose GTID set shrinks gives up its data, whatever it has committed since.',
-    edits: [mysql('gap', 'after.wroteSinceStart &&', 'after.isGivenUp &&')],
+    edits: [mysql('status/gap', 'after.wroteSinceStart &&', 'after.isGivenUp &&')],
   },
 ];
 

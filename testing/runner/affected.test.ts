@@ -6,36 +6,36 @@ const ESSENTIAL = 'operator/testing/failover.integration.test.ts';
 const SOURCES = new Map(
   Object.entries({
     'common/text/a.ts': '',
-    'backup/b.ts': "import { a } from '../common/text/a.ts'; read(join(directory, 'b.sql'));",
-    'backup/b.test.ts': "import { b } from './b.ts';",
-    'backup/c.integration.test.ts': '',
-    'cli/d.ts': "spawn(programPath('backup/b.ts'));",
+    'charts-ts/b.ts': "import { a } from '../common/text/a.ts'; read(join(directory, 'b.sql'));",
+    'charts-ts/b.test.ts': "import { b } from './b.ts';",
+    'charts-ts/c.integration.test.ts': '',
+    'cli/d.ts': "spawn(programPath('charts-ts/b.ts'));",
     'cli/d.test.ts': "await import('./d.ts');",
-    'gateway/e.test.ts': "import type { B } from '../backup/b.ts';",
-    [ESSENTIAL]: "import '../cli/d.ts';",
+    'gateway/e.test.ts': "import type { B } from '../charts-ts/b.ts';",
+    [ESSENTIAL]: "import '../../cli/d.ts';",
   }),
 );
 const OF_BACKUP = {
-  near: ['backup/b.test.ts', 'backup/c.integration.test.ts', 'cli/d.test.ts'],
+  near: ['charts-ts/b.test.ts', 'charts-ts/c.integration.test.ts', 'cli/d.test.ts'],
   far: [ESSENTIAL],
 };
 
 for (const [what, changed, expected] of [
-  ['a module selects its directory, its importers and its starters', 'backup/b.ts', OF_BACKUP],
-  ['a data file selects the tests of its reader', 'backup/sql/b.sql', OF_BACKUP],
-  ['a test selects only itself', 'backup/b.test.ts', { near: ['backup/b.test.ts'], far: [] }],
-  ['a deleted test selects nothing', 'backup/gone.test.ts', { near: [], far: [] }],
+  ['a module selects its directory, its importers and its starters', 'charts-ts/b.ts', OF_BACKUP],
+  ['a data file selects the tests of its reader', 'charts-ts/sql/b.sql', OF_BACKUP],
+  ['a test selects only itself', 'charts-ts/b.test.ts', { near: ['charts-ts/b.test.ts'], far: [] }],
+  ['a deleted test selects nothing', 'charts-ts/gone.test.ts', { near: [], far: [] }],
   [
     'a module without integration tests selects the essential ones',
     'common/text/a.ts',
-    { near: ['backup/b.test.ts', 'cli/d.test.ts', ESSENTIAL], far: [] },
+    { near: ['charts-ts/b.test.ts', 'cli/d.test.ts', ESSENTIAL], far: [] },
   ],
   [
     'the dependencies affects every test',
     'package-lock.json',
     {
-      near: ['backup/b.test.ts', 'cli/d.test.ts', 'gateway/e.test.ts', ESSENTIAL],
-      far: ['backup/c.integration.test.ts'],
+      near: ['charts-ts/b.test.ts', 'cli/d.test.ts', 'gateway/e.test.ts', ESSENTIAL],
+      far: ['charts-ts/c.integration.test.ts'],
     },
   ],
 ] as const)
