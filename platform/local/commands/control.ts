@@ -16,7 +16,7 @@ import { pathsIn } from '../stack/layout.ts';
 import type { ReloadReport } from '../stack/reload.ts';
 import { requireRunning } from './running.ts';
 
-type Operation = 'reload' | 'scale' | 'upgrade' | 'operation' | 'migration';
+type Operation = 'reload' | 'upgrade' | 'operation' | 'migration';
 
 async function* reportsOf(
   data: string,
@@ -36,7 +36,6 @@ async function* reportsOf(
   sent.end(JSON.stringify(body));
   try {
     const [response] = (await once(sent, 'response')) as [IncomingMessage];
-    if (response.statusCode === 404) throw new Error('an older release has started it');
     if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}`);
     for await (const line of createInterface(response)) yield JSON.parse(line) as ReloadReport;
   } catch (cause) {

@@ -1,6 +1,5 @@
 import { isSettingVariable } from '../../../common/config/variables.ts';
 import { EXIT, print } from '../../../common/terminal/command.ts';
-import { prepareOlderGateways } from '../gateway/older-release.ts';
 import type { ReloadRequest } from '../stack/reload.ts';
 import { tellSupervisor } from './control.ts';
 
@@ -13,7 +12,6 @@ export async function reload({ data, settings, set }: ReloadOptions): Promise<nu
   const env = Object.fromEntries(
     Object.entries(process.env).filter(([name]) => isSettingVariable(name)),
   );
-  await prepareOlderGateways(data, print);
   print(
     await tellSupervisor(data, 'reload', { settings, set, env } satisfies ReloadRequest, print),
   );

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { ConfigError } from '../../../common/config/environment.ts';
-import { parseCounts, type WantedCounts } from '../../../common/config/sections/counts.ts';
 import type { Store, Versioned } from '../../../common/deployment/store.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { LOOPBACK } from '../../../common/names.ts';
@@ -34,20 +33,9 @@ export interface Control {
   readonly checkUpgrade: (to: MysqlPrograms) => Promise<void>;
   readonly writeRecord: RecordStore['write'];
   readonly writeLogins: Store<Logins>['write'];
-  /**
-   * Scales the stack. Only the CLI of release 0.3.0 calls this; later ones request scaling through
-   * `writeRecord`.
-   */
-  readonly scale: (counts: WantedCounts, report: (step: string) => void) => Promise<void>;
 }
 
-const CHANGES = [
-  'POST /reload',
-  'POST /scale',
-  'POST /upgrade',
-  'POST /operation',
-  'POST /migration',
-];
+const CHANGES = ['POST /reload', 'POST /upgrade', 'POST /operation', 'POST /migration'];
 
 function reply(response: ServerResponse, status: number, body: object): void {
   response
@@ -95,11 +83,7 @@ async function respond(
   const send = (report: ReloadReport): void => void response.write(`${JSON.stringify(report)}\n`);
   const change = async (): Promise<string> => {
     if (route === 'POST /upgrade') {
-      if (!('check' in body))
-        throw new Problem('Use the holdfast release that started the stack.', {
-          code: 'UNSUPPORTED_VERSION',
-        });
-      await control.checkUpgrade(body.check as MysqlPrograms);
+      await control.checkUpgrade((body as { check: MysqlPrograms }).check);
       return 'Checked.';
     }
     if (route === 'POST /operation') {
@@ -109,11 +93,6 @@ async function respond(
     if (route === 'POST /migration') {
       const { value, version } = body as Versioned<Logins>;
       return (await control.writeLogins(value, version)) ? 'written' : 'conflict';
-    }
-    if (route === 'POST /scale') {
-      const words = Object.entries(body).map((entry) => entry.join('='));
-      await control.scale(parseCounts(words, 'local'), (step) => send({ step }));
-      return 'Scaled.';
     }
     return await control.reload(body as ReloadRequest, send);
   };

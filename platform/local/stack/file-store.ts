@@ -9,9 +9,6 @@ import type { Logins } from '../../../data/migrate/state.ts';
 import type { OperationRecord, RecordStore } from '../../maintenance/record.ts';
 import { pathsIn } from './layout.ts';
 
-/** @public Releases up to 0.5.0 defined it here. */
-export { writeJson };
-
 /** A store that someone has edited or repaired manually is read again after this time, ms. */
 const REREAD_MS = 5000;
 const writes = new Changes();

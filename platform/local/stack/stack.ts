@@ -24,7 +24,6 @@ import { localInstallation } from '../installation.ts';
 import type { Links } from '../links/links.ts';
 import { Cuts } from '../links/partitions.ts';
 import { publishRedisAddresses } from '../redis/addresses.ts';
-import { localStack } from '../running-stack.ts';
 import { ShardStacks, type BringUp } from '../shards/additional-shards.ts';
 import { checkShards } from '../shards/config.ts';
 import { LocalShards } from '../shards/growth.ts';
@@ -144,7 +143,6 @@ export class Stack {
       writeRecord: this.#maintenance.write,
       migration: () => this.#follower.report(),
       writeLogins: loginFile(this.dataDir).write,
-      scale: localStack(this.dataDir).scale,
     });
     const self = identify(process.pid);
     if (self === undefined) throw new Error('Reading the start time of this process failed.');

@@ -310,7 +310,7 @@ export function gatewaySpec(parts: StackDependencies, index: number): ProcessSpe
 
 /** The one-shot program that creates the gateway's stored procedures on a shard. */
 export const gatewayInstallLaunch = (
-  { dataDir, config }: { readonly dataDir: string; readonly config: { readonly basePort: number } },
+  { dataDir, config }: StackDependencies,
   shard: number,
 ): Launch =>
   ownLaunch('gateway/procedures/install-process.ts', {
