@@ -1,4 +1,3 @@
-import type { CaseResult } from '../testing/bench/results.ts';
 import type { Totals } from './chaos/summary.ts';
 import type { Outcome, Sums } from './results.ts';
 
@@ -30,7 +29,9 @@ interface BenchReport {
   readonly pairs: number;
   readonly seconds: number;
   readonly production: boolean;
-  readonly results: readonly CaseResult[];
+  readonly results: readonly {
+    readonly rows: readonly { readonly target?: readonly [string, number] }[];
+  }[];
 }
 
 /** The machine-readable result of a command. */
