@@ -59,6 +59,9 @@ function section([name, command]: readonly [string, Command]): string {
 }
 
 test('the CLI reference is up to date', (t) => {
+  const errors = Object.entries(ERROR_CODES).map(
+    ([name, { description, remedy }]) => `| ${code(name)} | ${description} ${remedy} |`,
+  );
   const text = `# Command-line reference
 
 ${GENERATED}
@@ -91,23 +94,14 @@ no effect. Defaults and environment variables never cause this warning.
 
 ## Exit codes
 
-A command exits with ${EXIT.ok} on success, ${EXIT.failed} on an [error](errors.md) or a declined confirmation, ${EXIT.usage} on invalid arguments or
+A command exits with ${EXIT.ok} on success, ${EXIT.failed} on an [error](cli.md#error-codes) or a declined confirmation, ${EXIT.usage} on invalid arguments or
 settings, and ${EXIT.notRunning} if holdfast is not running. \`holdfast mysql\` returns the client's code.
 
 ## Commands
 
 ${commands.map(section).join('\n\n')}
-`;
-  t.assert.fileSnapshot(text, pathOf('cli.md'), AS_TEXT);
-});
 
-test('the error reference is up to date', (t) => {
-  const errors = Object.entries(ERROR_CODES).map(
-    ([name, { description, remedy }]) => `| ${code(name)} | ${description} ${remedy} |`,
-  );
-  const text = `# Error codes
-
-${GENERATED}
+## Error codes
 
 A failed command writes a message and the line \`Error code: CODE\` to standard error. Codes are stable across
 releases, but messages are not. The [HTTP API](api.md#errors) has its own.
@@ -116,5 +110,5 @@ releases, but messages are not. The [HTTP API](api.md#errors) has its own.
 |---|---|
 ${errors.join('\n')}
 `;
-  t.assert.fileSnapshot(text, pathOf('errors.md'), AS_TEXT);
+  t.assert.fileSnapshot(text, pathOf('cli.md'), AS_TEXT);
 });

@@ -19,7 +19,7 @@ import {
 import type { Plain } from './access.ts';
 import { readinessAccess } from './mysql-readiness.ts';
 
-/* The sync proxy in each MySQL pod. See docs/internals/group-sync.md. */
+/* The sync proxy in each MySQL pod. See docs/internals/durability.md. */
 
 /**
  * The host name under which mysqld connects to its proxy. mysqld verifies the source's certificate

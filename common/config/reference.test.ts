@@ -65,7 +65,7 @@ ${table('local')}
 | 40 to 49, then 3 to 5, 8, 9, 13 to 19 | API processes |
 | 50 to 59, then 61 to 69, 73 to 75 | their metrics |
 | 60 | the operator |
-| 61 to 69 on 127.0.0.2 | [sync proxies](../internals/group-sync.md), three ports for each member |
+| 61 to 69 on 127.0.0.2 | [sync proxies](../internals/durability.md#group-sync), three ports for each member |
 | 70, 71, 72, 76 | the supervisor, the dashboard, backups, the migration follower |
 | 79, 85 to 89 | the virtual IP |
 | 80 to 84 | nginx health checks |

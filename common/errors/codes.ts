@@ -1,6 +1,6 @@
 /**
  * The stable codes of command-line errors. A code is never renamed or given another meaning;
- * messages may change. docs/reference/errors.md is generated from this table.
+ * messages may change. docs/reference/cli.md is generated from this table.
  */
 export const ERROR_CODES = {
   FAILED: {

@@ -23,7 +23,7 @@ let turn: Promise<void> | undefined;
 
 /**
  * Resolves when Node has read all sockets that are ready. All callers from one event loop iteration
- * then resume together, which uses 25% less CPU than resuming one by one (docs/adr/end-of-turn.md).
+ * then resume together, which uses 25% less CPU than resuming one by one (docs/adr/api.md).
  * The added delay for a single caller is a few microseconds.
  */
 export const endOfTurn = (): Promise<void> =>

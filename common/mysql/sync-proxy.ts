@@ -1,6 +1,6 @@
 import { parseEndpoints, type Endpoint, type MemberAddress } from './members.ts';
 
-/* The contract between the operator and the sync proxies. See docs/internals/group-sync.md. */
+/* The contract between the operator and the sync proxies. See docs/internals/durability.md. */
 
 /** The number of ports of one sync proxy: its status port, then one for each other member. */
 export const SYNC_PROXY_PORTS = 3;

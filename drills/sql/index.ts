@@ -1,4 +1,4 @@
-/* Checks what SQL clients see. See docs/internals/consistency-checker.md. */
+/* Checks what SQL clients see. See docs/internals/testing.md. */
 
 export { checkHistory } from './checks/check.ts';
 export { checkProgress } from './checks/progress.ts';

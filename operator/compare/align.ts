@@ -5,7 +5,7 @@ import type { MemberSessions } from './sessions.ts';
 
 /*
  * Starts a snapshot on each member, all after the same transactions, without pausing the primary's
- * writes or stopping an applier. docs/internals/comparison.md explains why the point is exact.
+ * writes or stopping an applier. docs/internals/repair.md explains why the point is exact.
  */
 
 const MARKERS = `${OPERATOR_DATABASE}.comparison_markers`;

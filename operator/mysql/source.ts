@@ -9,7 +9,7 @@ import { replicationTls } from './session.ts';
 
 /*
  * Connects a replica to its source, through its sync proxy or directly. The order of the statements
- * follows the rules in docs/internals/group-sync.md.
+ * follows the rules in docs/internals/durability.md.
  */
 
 /** The receiver's reconnect interval and heartbeat period, in seconds. */

@@ -1,7 +1,7 @@
 import type { Edit } from '../simulation/mutate.ts';
 
 /*
- * Each mutant removes a rule of docs/internals/group-sync.md. The rules of the sync proxy are
+ * Each mutant removes a rule of docs/internals/durability.md. The rules of the sync proxy are
  * removed from its model.
  */
 

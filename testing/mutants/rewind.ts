@@ -1,7 +1,7 @@
 import type { Edit } from '../simulation/mutate.ts';
 
 /*
- * Mutants (deliberate bugs) that each remove one safety rule of docs/internals/rewind.md. If
+ * Mutants (deliberate bugs) that each remove one safety rule of docs/internals/repair.md. If
  * rewind.sh enforces the rule, the mutant edits the simulation's model of that script.
  */
 

@@ -46,7 +46,7 @@ export const hasFault = (mode: Mode): boolean => mode === 'kill' || mode === 'sw
 
 /**
  * How far the client's command has progressed when the fault occurs. With `idle`, the command is
- * sent only after the fault. See docs/internals/oracle.md.
+ * sent only after the fault. See docs/internals/testing.md.
  */
 export const TIMINGS = ['replicated', 'unreplicated', 'unreceived', 'idle'] as const;
 export type Timing = (typeof TIMINGS)[number];

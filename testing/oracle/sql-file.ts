@@ -16,7 +16,7 @@ export function formatStep(step: Step): string {
 }
 
 /**
- * Serializes a test session as a .sql file that the oracle can rerun. See docs/internals/oracle.md
+ * Serializes a test session as a .sql file that the oracle can rerun. See docs/internals/testing.md
  * for the format.
  */
 export function formatSession(

@@ -1,5 +1,5 @@
 # Drops the unacknowledged commits of an old primary before mysqld starts, on this machine
-# (rewind.ts) and in a pod (charts-ts/scripts/mysql.sh). See docs/internals/rewind.md.
+# (rewind.ts) and in a pod (charts-ts/scripts/mysql.sh). See docs/internals/repair.md.
 #
 # It decides nothing: it describes the end of the last binary log to the operator, through a session
 # on the primary, and cuts where the operator says (operator/mysql/rewind-messages.ts).

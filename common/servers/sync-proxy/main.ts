@@ -1,7 +1,7 @@
 /*
  * The sync proxy runs beside each MySQL member. A replica connects to its source through it, and
  * the proxy syncs the relay log before it forwards an acknowledgment. Many transactions thus share
- * one sync: see docs/internals/group-sync.md.
+ * one sync: see docs/internals/durability.md.
  *
  * - connection.ts: forwards one replication connection
  * - frames.ts: finds the end of the last whole acknowledgment

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /*
  * Notices that mysqld is exiting while its sockets are still open: Linux frees a process's memory
- * first. See docs/adr/large-process-exit.md.
+ * first. See docs/adr/replication.md.
  */
 
 export const EXIT_PIPE_VARIABLE = 'MYSQLD_EXIT_PIPE';

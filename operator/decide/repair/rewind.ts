@@ -11,7 +11,7 @@ import {
 import { counts } from '../quorum.ts';
 import { isHalfDone, servingPrimary } from '../roles.ts';
 
-/* Decides whether an old primary truncates its binary log. See docs/internals/rewind.md. */
+/* Decides whether an old primary truncates its binary log. See docs/internals/repair.md. */
 
 /** The end of the last binary log of a member that has crashed, and has not started since. */
 export interface BinlogTail {

@@ -9,7 +9,7 @@ import {
 } from '../observation.ts';
 import { hears } from '../roles.ts';
 
-/* Chooses between a replica's sync proxy and a direct connection: docs/internals/group-sync.md. */
+/* Chooses between a replica's sync proxy and a direct connection: docs/internals/durability.md. */
 
 /** If commits hang for this long, a proxy that does not respond is assumed to be the cause, ms. */
 const BLAME_MS = 300;

@@ -1,7 +1,7 @@
 /*
  * The controller of a Holdfast resource. Each pass validates the spec (spec.ts), reads the live
  * objects (observe.ts), applies the difference (reconcile.ts), and writes the status (reporter.ts).
- * At rest, watches replace the reading (rest.ts). No failover depends on it. docs/internals/controller.md explains its guards.
+ * At rest, watches replace the reading (rest.ts). No failover depends on it. docs/internals/pods.md explains its guards.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { liveVariables } from '../../../common/config/sections/gateway.ts';

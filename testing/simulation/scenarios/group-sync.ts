@@ -17,7 +17,7 @@ const UNSEEN_FAILURE = [
   fault({ at: 5200, kind: 'sync-fails', target: 1, forMs: 600 }),
 ];
 
-/** Scenarios for each rule of docs/internals/group-sync.md, in the same order. */
+/** Scenarios for each rule of docs/internals/durability.md, in the same order. */
 const RULES: readonly Scenario[] = [
   scenario(
     'acknowledged-during-a-sync',
