@@ -18,7 +18,7 @@ import {
 } from '../common/deployment/kubernetes.ts';
 import { selectorOf } from './objects.ts';
 
-/* Pod placement for each workload. docs/guides/scheduling.md describes it for users. */
+/* Pod placement for each workload. docs/guides/platforms.md describes it for users. */
 
 const NODE = 'kubernetes.io/hostname';
 

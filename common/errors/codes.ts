@@ -56,7 +56,8 @@ export const ERROR_CODES = {
     remedy: 'Check the network and proxy settings, or install the program manually.',
   },
   UPGRADE_BLOCKED: {
-    description: 'A check before a [MySQL upgrade](../guides/upgrade-mysql.md) has failed.',
+    description:
+      'A check before a [MySQL upgrade](../guides/maintenance.md#upgrade-mysql) has failed.',
     remedy: 'Correct what the message lists. `holdfast upgrade-mysql --check` repeats the checks.',
   },
   UNSUPPORTED_VERSION: {

@@ -32,7 +32,7 @@ async function statusOf({ stack, signal }: ClusterStage): Promise<VirtualIpOnNod
   const found = await observeVirtualIp(stack.kube, edges, { signal });
   if (found !== undefined) return found.view;
   throw new Problem(
-    `The installation in ${stack.kube.namespace} has no virtual IP. Set edge.virtualIp.enabled (see docs/guides/virtual-ip-kubernetes.md).`,
+    `The installation in ${stack.kube.namespace} has no virtual IP. Set edge.virtualIp.enabled (see docs/guides/publish-api.md#virtual-ip-on-kubernetes).`,
   );
 }
 

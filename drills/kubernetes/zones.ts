@@ -34,7 +34,7 @@ async function layoutOf({ stack, signal }: ClusterStage): Promise<Layout> {
   if (new Set(pods.flatMap((pod) => zoneOf(pod) ?? [])).size < stack.memberNames.length) {
     throw new Problem(
       `This drill needs each MySQL member in a zone of its own, by the node label ${ZONE_LABEL}: ` +
-        `${members} See docs/guides/scheduling.md.`,
+        `${members} See docs/guides/platforms.md#nodes-and-zones.`,
     );
   }
   return { zones, zoneOf, members };

@@ -3,7 +3,7 @@ import { acknowledgments } from '../../common/mysql/members.ts';
 import { responding, type MemberObservation } from './observation.ts';
 import { lastPrimary } from './roles.ts';
 
-/* Decides which binary logs a member purges to free space. See docs/guides/disk-space.md. */
+/* Decides which binary logs a member purges to free space. See docs/guides/repair.md#disk-space. */
 
 /** The size and the free space of a member's volume, in bytes. */
 export interface Space {

@@ -58,7 +58,7 @@ export function reportVolume(member: string, space: Space, survey: Survey): Volu
     (obstacle === undefined ? '.' : `. Binary logs cannot be purged: ${obstacle}.`);
   const remedy =
     `${ENLARGE} While writes still work, DROP TABLE and TRUNCATE TABLE also free space, ` +
-    'but DELETE does not. See docs/guides/disk-space.md.';
+    'but DELETE does not. See docs/guides/repair.md#disk-space.';
   return {
     ...measured,
     state: isCritical ? 'critical' : 'low',

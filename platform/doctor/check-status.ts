@@ -131,7 +131,7 @@ function checkProblem(row: TableRow): readonly Finding[] {
   const { name, kind, problem, inService } = row;
   if (problem === undefined && inService !== false) return [];
   const cause = sentence(processProblem(row) ?? name);
-  const [check, guide] = kind === 'mysql' ? ['mysql', 'damaged-members'] : ['self-test', 'on-call'];
+  const [check, guide] = kind === 'mysql' ? ['mysql', 'repair'] : ['self-test', 'troubleshooting'];
   return [error(check, cause, `Read npx holdfast logs ${name}, and see docs/guides/${guide}.md.`)];
 }
 

@@ -59,7 +59,7 @@ export function placementWarnings(
       code: kind === 'node' ? 'MEMBERS_SHARE_NODE' : 'MEMBERS_SHARE_ZONE',
       members,
       reason: `${new Intl.ListFormat('en').format(members)} share the ${kind} ${name}, whose loss stops writes.`,
-      remedy: `Provide a schedulable ${kind} for each member, then see "Move a member" in docs/guides/scheduling.md.`,
+      remedy: `Provide a schedulable ${kind} for each member, then see "Move a member" in docs/guides/kubernetes.md.`,
     };
   };
   return [

@@ -12,15 +12,14 @@ import type { StackStatus } from '../../platform/status/view.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { type ApiResponse, ask } from './http.ts';
 
-// Follows docs/guides/your-own-resource.md in a copy of this checkout: every command and every line of
-// code is taken from there.
+// Follows docs/guides/web-stack.md#add-a-resource in a copy of this checkout: every command and
+// every line of code is taken from there.
 
 const LEFT_OUT = /^(?:node_modules|dist|drill-reports|bench\/results|\.(?!oxlintrc).*)$/;
 const LIMIT = { timeout: 180_000 };
+const GUIDE = readFileSync(join(ROOT, 'docs/guides/web-stack.md'), 'utf8');
 const [copy = '', fields = '', line = '', start = '', curl = '', migration = ''] = [
-  ...readFileSync(join(ROOT, 'docs/guides/your-own-resource.md'), 'utf8').matchAll(
-    /^```(?:sh|ts)\n(.*?)^```$/gms,
-  ),
+  ...GUIDE.slice(GUIDE.indexOf('## Add a resource')).matchAll(/^```(?:sh|ts)\n(.*?)^```$/gms),
 ].map(([, block = '']) => block);
 
 const directory = temporaryDirectory('holdfast-booking-');

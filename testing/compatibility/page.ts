@@ -57,7 +57,7 @@ The frameworks use their default pools, and the applications retry nothing. ${NO
 ${tableOf(results)}
 
 \`--for\` is an option of \`holdfast database url\`, \`--also\` of \`holdfast database create\`, and \`--role\` of
-[\`holdfast account create\`](../guides/accounts.md).
+[\`holdfast account create\`](../guides/databases.md#accounts).
 
 ## What is tested
 
@@ -76,7 +76,7 @@ application; a pool may reconnect by itself.
 
 pt-online-schema-change copies a table through one switchover while a client updates it. mydumper dumps a table and a view, and
 myloader must restore the same rows. The change data capture clients must receive every committed row once, and no other;
-they reconnect as their [guide](../guides/change-data-capture.md) describes.
+they reconnect as their [guide](../guides/your-own-application.md#change-data-capture) describes.
 
 ## Run it
 

@@ -8,7 +8,7 @@ import { Installation } from './fixtures/installation.ts';
 
 const installation = new Installation(NAMESPACE, ['scheduling.zones=required']);
 
-/** Follows "Move a member" in docs/guides/scheduling.md. */
+/** Follows "Move a member" in docs/guides/kubernetes.md. */
 async function moveReplica(): Promise<void> {
   const replica = (await installation.primary()) === 'mysql-2' ? 'mysql-1' : 'mysql-2';
   const volume = (): Promise<string> =>

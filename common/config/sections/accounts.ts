@@ -108,5 +108,5 @@ export const accounts = Type.Unsafe<AccountDeclaration[]>({
   expected: FORM,
   normalize,
   description:
-    '[Accounts](../guides/accounts.md) for people and tools: a map from a user name to `{role: ROLE, databases: [NAME], requireTls: true, shard: K, passwordSecret: NAME, copyTo: [NAMESPACE]}`. The roles are `read-only`, `admin` and `cdc`. Removing one drops nothing.',
+    '[Accounts](../guides/databases.md#accounts) for people and tools: a map from a user name to `{role: ROLE, databases: [NAME], requireTls: true, shard: K, passwordSecret: NAME, copyTo: [NAMESPACE]}`. The roles are `read-only`, `admin` and `cdc`. Removing one drops nothing.',
 });

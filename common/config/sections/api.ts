@@ -84,7 +84,7 @@ export function* apiViolations(settings: Settings, platform: Platform): Generato
   if (given.auth === 'none' && isPublished)
     yield [
       'edge.service',
-      'anyone who reaches the load balancer could read and delete every row: set api.auth (see docs/guides/access-control.md), or use ClusterIP',
+      'anyone who reaches the load balancer could read and delete every row: set api.auth (see docs/guides/publish-api.md#require-tokens), or use ClusterIP',
     ];
 }
 
@@ -96,6 +96,6 @@ export const isOpenToNodes = ({ api: { auth }, edge }: Settings): boolean =>
 export const exposureWarnings = ({ edge }: Settings): readonly string[] =>
   edge.service === 'LoadBalancer' && edge.tls.secret === ''
     ? [
-        'edge.service is LoadBalancer without HTTPS: tokens travel in plaintext unless the load balancer terminates TLS. Set edge.tls.secret: see docs/guides/https.md.',
+        'edge.service is LoadBalancer without HTTPS: tokens travel in plaintext unless the load balancer terminates TLS. Set edge.tls.secret: see docs/guides/publish-api.md#https.',
       ]
     : [];

@@ -51,7 +51,7 @@ export const scheduling = section(
   {
     zones: choice('preferred', ['preferred', 'required'], {
       description:
-        'How pods are [spread over zones](../guides/scheduling.md). `preferred`: where possible. `required`: a pod waits rather than share a zone, which needs three zones.',
+        'How pods are [spread over zones](../guides/platforms.md#nodes-and-zones). `preferred`: where possible. `required`: a pod waits rather than share a zone, which needs three zones.',
     }),
     nodeSelector: stringMap('labels', 'Labels that the nodes of all pods must have.'),
     tolerations: tolerations('Tolerations of all pods.'),

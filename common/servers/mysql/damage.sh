@@ -1,5 +1,5 @@
 # Decides what happens to a member whose mysqld fails, on this machine (repair.ts) and in a pod
-# (charts-ts/scripts/mysql.sh). See docs/guides/damaged-members.md.
+# (charts-ts/scripts/mysql.sh). See docs/guides/repair.md#damaged-members.
 #
 # The caller loads files.sh first, and defines:
 #   peers               the other members, separated by blanks

@@ -1,5 +1,5 @@
 # The reserve of a MySQL member's volume, on this machine (reserve.ts) and in a pod
-# (charts-ts/scripts/mysql.sh). See docs/guides/disk-space.md.
+# (charts-ts/scripts/mysql.sh). See docs/guides/repair.md#disk-space.
 #
 # On a full volume mysqld can neither purge binary logs nor start. Two files hold space for that:
 #   reserve-running  is deleted when the volume is full, and the operator is ready to purge

@@ -119,7 +119,8 @@ const clientOf = (version: string, { argv, env }: Launch): Client => ({
 });
 
 const SHARED = {
-  needs: '[`mysql.binlogCompatibility` and a `cdc` account](../guides/change-data-capture.md)',
+  needs:
+    '[`mysql.binlogCompatibility` and a `cdc` account](../guides/your-own-application.md#change-data-capture)',
   settings: { HOLDFAST_MYSQL_BINLOG_COMPATIBILITY: 'true' },
 };
 
