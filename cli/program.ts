@@ -17,7 +17,7 @@ import { invocationOf } from './options/invocation.ts';
 import { selectShard } from './options/shard.ts';
 import { addRestoreCommands } from './restore/commands.ts';
 import { addConfigCommands, withSettings } from './settings/commands.ts';
-import { addTestingCommands } from './testing-commands.ts';
+import { addTestingCommands } from './drill-commands.ts';
 
 /*
  * Declares every command with its arguments and options. Handlers are imported on demand, to keep
@@ -96,7 +96,7 @@ function addStack(program: Command): void {
     .description('Measure the memory and CPU usage of each local process')
     .option('--seconds <n>', 'duration of the measurement, in seconds', whole(1, 600), 10)
     .option('--json', 'print the result as JSON')
-    .action(does(async () => (await import('../platform/local/commands/footprint.ts')).footprint));
+    .action(does(async () => (await import('../testing/figures/footprint.ts')).footprint));
   program
     .command('passwords')
     .helpCommand(false)

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { Command } from 'commander';
 import { ROOT } from '../../common/paths.ts';
 import { loadHarness } from '../../testing/oracle/servers/cluster.ts';
-import { checkOut, missingFields, requiring } from './testing/release.ts';
+import { checkOut, missingFields, requiring } from '../../testing/releases/release.ts';
 
 /** The public modules of release 0.2, which the manuals tell users to import. */
 const OF_0_2 = [

@@ -11,7 +11,7 @@ import {
   missingFields,
   openWorkspace,
   requiring,
-} from './testing/release.ts';
+} from '../../testing/releases/release.ts';
 
 const COMMIT = 'beffd0c';
 

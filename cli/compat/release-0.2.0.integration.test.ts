@@ -10,7 +10,7 @@ import {
   openWorkspace,
   requiring,
   succeed,
-} from './testing/release.ts';
+} from '../../testing/releases/release.ts';
 
 const COMMIT = '9b3843c';
 

@@ -14,7 +14,7 @@ import {
   query,
   requiring,
   succeed,
-} from './testing/release.ts';
+} from '../../testing/releases/release.ts';
 
 const COMMIT = '033fbba';
 

@@ -8,7 +8,7 @@ import { waitFor } from '../../drills/harness/wait.ts';
 import { recordFile } from '../../platform/local/stack/file-store.ts';
 import { untilState, value } from '../../testing/harness/replication.ts';
 import { startPlainServer } from '../../testing/harness/stock-server.ts';
-import { checkOut, openWorkspace, queryRestored, requiring, succeed } from './testing/release.ts';
+import { checkOut, openWorkspace, queryRestored, requiring, succeed } from '../../testing/releases/release.ts';
 
 const COMMIT = 'a998e23a';
 

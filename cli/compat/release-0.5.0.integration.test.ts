@@ -16,7 +16,7 @@ import {
   queryRestored,
   requiring,
   succeed,
-} from './testing/release.ts';
+} from '../../testing/releases/release.ts';
 
 const COMMIT = 'ba9cf0ad';
 

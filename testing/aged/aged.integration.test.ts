@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { checkOut, requiring } from '../../cli/compat/testing/release.ts';
+import { checkOut, requiring } from '../releases/release.ts';
 import { TestStack } from '../fixtures/stack.ts';
 import { slowTest } from '../tiers.ts';
 import { buildAged } from './cluster.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { queryRestored } from '../../cli/compat/testing/release.ts';
+import { queryRestored } from '../releases/release.ts';
 import { parseGtidSet } from '../../common/gtid/set.ts';
 import { runCli } from '../../drills/harness/cli.ts';
 import type { SqlSession } from '../../drills/harness/sql.ts';

@@ -5,7 +5,7 @@ import { runDrills } from '../../drills/main.ts';
 import type { DrillOptions } from '../../drills/options.ts';
 import { figuresOf } from '../../drills/results.ts';
 import { OwnStack } from '../../drills/stack/temporary-stack.ts';
-import { measureFootprint } from '../../platform/local/commands/footprint.ts';
+import { measureFootprint } from './footprint.ts';
 import {
   circumstancesNow,
   merged,

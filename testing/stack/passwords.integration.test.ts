@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { checkOut, requiring } from '../../cli/compat/testing/release.ts';
+import { checkOut, requiring } from '../releases/release.ts';
 import { writeJson } from '../../common/system/write-json.ts';
 import { runCli, startCli } from '../../drills/harness/cli.ts';
 import { waitFor } from '../../drills/harness/wait.ts';

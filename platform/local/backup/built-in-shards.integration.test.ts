@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { queryRestored, succeed } from '../../../cli/compat/testing/release.ts';
+import { queryRestored, succeed } from '../../../testing/releases/release.ts';
 import { ARCHIVED_VARIABLE } from '../../../common/names.ts';
 import { builtInPaths } from '../../../data/backup/built-in.ts';
 import { DEFAULT_BACKUPS, startCli } from '../../../drills/harness/cli.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { queryRestored, succeed } from '../../../cli/compat/testing/release.ts';
+import { queryRestored, succeed } from '../../../testing/releases/release.ts';
 import { builtInPaths } from '../../../data/backup/built-in.ts';
 import { repositoryBytes } from '../../../data/backup/space/measure.ts';
 import { DEFAULT_BACKUPS } from '../../../drills/harness/cli.ts';

@@ -14,19 +14,19 @@ import {
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { createConnection } from 'mysql2/promise';
-import { CACHE_DIR, ROOT } from '../../../common/paths.ts';
-import { memberDirectory } from '../../../common/servers/mysql/files.ts';
-import { fetchJson } from '../../../common/system/http.ts';
-import { run } from '../../../common/system/run.ts';
-import { startPrivateMysqld } from '../../../data/backup/private-mysqld.ts';
-import { asEnvironment, freeConfig, startCli } from '../../../drills/harness/cli.ts';
-import { killStack } from '../../../drills/harness/stack.ts';
-import { waitFor } from '../../../drills/harness/wait.ts';
-import { pathsIn, portsFrom } from '../../../platform/local/stack/layout.ts';
-import type { StackStatus } from '../../../platform/status/view.ts';
-import { temporaryDirectory } from '../../../testing/harness/directory.ts';
-import { value } from '../../../testing/harness/replication.ts';
-import { testPrograms } from '../../../testing/harness/servers.ts';
+import { CACHE_DIR, ROOT } from '../../common/paths.ts';
+import { memberDirectory } from '../../common/servers/mysql/files.ts';
+import { fetchJson } from '../../common/system/http.ts';
+import { run } from '../../common/system/run.ts';
+import { startPrivateMysqld } from '../../data/backup/private-mysqld.ts';
+import { asEnvironment, freeConfig, startCli } from '../../drills/harness/cli.ts';
+import { killStack } from '../../drills/harness/stack.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
+import { pathsIn, portsFrom } from '../../platform/local/stack/layout.ts';
+import type { StackStatus } from '../../platform/status/view.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
+import { value } from '../harness/replication.ts';
+import { testPrograms } from '../harness/servers.ts';
 
 const START_MS = 120_000;
 

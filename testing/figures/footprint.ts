@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Problem } from '../../../common/errors/problem.ts';
-import { cpuMsOf, groupMembers } from '../../../common/system/processes.ts';
-import { EXIT, print } from '../../../common/terminal/command.ts';
-import { requireRunning, requireStatus } from './running.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { cpuMsOf, groupMembers } from '../../common/system/processes.ts';
+import { EXIT, print } from '../../common/terminal/command.ts';
+import { requireRunning, requireStatus } from '../../platform/local/commands/running.ts';
 
 interface Options {
   readonly data: string;
