@@ -22,6 +22,7 @@ const LAYERS = [
   'platform',
   'dashboard',
   'drills',
+  'packaging',
   'cli',
 ];
 
@@ -44,13 +45,8 @@ const isTestCode = (file: string) =>
 const directoryOf = (file: string) =>
   LAYERS.filter((layer) => file.startsWith(`${layer}/`)).sort((a, b) => b.length - a.length)[0] ??
   '';
-/**
- * Whether a file is an entry point that exists only for the Kubernetes manifests of 0.3.0. Such
- * files are exempt from the import rules.
- */
-const isReleasedPath = (file: string) =>
-  /^operator\/.*\/(?:databases|shards)-process\.ts$/.test(file);
-const layerOf = (file: string) => LAYERS.indexOf(directoryOf(file));
+/** run.ts starts the containers' programs, so it is in the layer of the highest of them. */
+const layerOf = (file: string) => LAYERS.indexOf(file === 'run.ts' ? 'cli' : directoryOf(file));
 
 const adapterOf = (file: string) => /^platform\/(local|kubernetes)\//.exec(file)?.[1];
 /** Within platform/, an adapter (local/ or kubernetes/) may be imported only by its own files. */
@@ -80,10 +76,9 @@ const testCodeImports = (file: string, source: string) =>
 
 /** Applies a detector to every source file that is not test code. */
 function violationsOf(detect: (file: string, source: string) => readonly string[]) {
-  const files = globSync(
-    `{data,${LAYERS.filter((one) => !one.includes('/')).join(',')}}/**/*.{ts,cjs}`,
-    { cwd: ROOT },
-  ).filter((file) => !isTestCode(file) && !isReleasedPath(file));
+  const directories = new Set(LAYERS.map((layer) => layer.split('/')[0]));
+  const patterns = ['run.ts', `{${[...directories].join(',')}}/**/*.{ts,cjs}`];
+  const files = globSync(patterns, { cwd: ROOT }).filter((file) => !isTestCode(file));
   assert.ok(files.length > 300, 'the files are found');
   return files.flatMap((file) =>
     detect(file, readFileSync(join(ROOT, file), 'utf8')).map(

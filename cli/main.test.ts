@@ -142,14 +142,14 @@ test('commands that need a running stack report that it is not running', async (
 });
 
 test('reports a missing file or an unreachable cluster in a one-line error', async () => {
-  const [code, , error] = await cli(['page', join(directory, 'missing.jsonl')]);
+  const [code, , error] = await cli(['dashboard', join(directory, 'missing.jsonl')]);
   assert.match(
     error,
     /^Reading the history failed: ENOENT: .+ drill-reports\/\.\nError code: \w+\n$/,
   );
   assert.equal(code, EXIT.failed);
   const env = { KUBECONFIG: join(directory, 'missing') };
-  for (const command of [['page'], ['status'], ['passwords', 'change']]) {
+  for (const command of [['dashboard'], ['status'], ['passwords', 'change']]) {
     const result = await cli(['--target', 'kubernetes', ...command], env);
     assert.match(
       result[2],
@@ -259,7 +259,6 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   'restore table': 'shop.sale --at 10:00',
   'restore database': 'shop --at 10:00',
   drill: 'all',
-  measure: 'all',
   history: 'drill.jsonl',
 };
 

@@ -1,10 +1,10 @@
 /*
- * The `holdfast` command line. compat/ translates the syntax of earlier releases, and program.ts
- * declares and runs the commands. The handlers are in operations/ (status, failover, backups,
- * scaling), database/ (databases, accounts, import), data/migrate/, settings/, dashboard/ and seed/.
- * options/ parses arguments and provides shell completion.
+ * The `holdfast` command line. program.ts declares and runs the commands. The handlers are in
+ * operations/ (status, failover, backups, scaling), database/ (databases, accounts, import),
+ * migrate/, restore/, settings/, dashboard/ and seed/. options/ parses arguments and provides shell
+ * completion.
  */
 
-import { runWithAliases } from './compat/run.ts';
+import { run } from './program.ts';
 
-void runWithAliases(process.argv.slice(2));
+void run(process.argv.slice(2));

@@ -1,11 +1,12 @@
 import { join } from 'node:path';
 import { Argument, Command, Option } from 'commander';
 import { DEFAULT_NAMESPACE, podNames } from '../common/deployment/kubernetes.ts';
-import { IS_CHECKOUT, WORK_DIR } from '../common/paths.ts';
+import { WORK_DIR } from '../common/paths.ts';
 import { endWithReader, UsageError, type Where } from '../common/terminal/command.ts';
 import { printableLines } from '../common/terminal/printable.ts';
 import packageJson from '../package.json' with { type: 'json' };
 import { addDatabaseCommands } from './database/commands.ts';
+import { addDrillCommands } from './drill-commands.ts';
 import { failureOf } from './failure.ts';
 import { addMigrateCommands } from './migrate/commands.ts';
 import { addDoctorCommand } from './operations/doctor-command.ts';
@@ -17,7 +18,6 @@ import { invocationOf } from './options/invocation.ts';
 import { selectShard } from './options/shard.ts';
 import { addRestoreCommands } from './restore/commands.ts';
 import { addConfigCommands, withSettings } from './settings/commands.ts';
-import { addTestingCommands } from './drill-commands.ts';
 
 /*
  * Declares every command with its arguments and options. Handlers are imported on demand, to keep
@@ -67,7 +67,6 @@ function addStack(program: Command): void {
   addDoctorCommand(program);
   program
     .command('dashboard')
-    .alias('page')
     .description('Print the link to the dashboard, which can inject faults')
     .argument('[history]', 'replay a recorded drill from its file, drill-reports/….jsonl')
     .option('--read-only', 'only observe: no test load and no faults')
@@ -91,12 +90,6 @@ function addStack(program: Command): void {
       1,
     )
     .action(does(async () => (await import('./seed/seed.ts')).seed));
-  program
-    .command('footprint')
-    .description('Measure the memory and CPU usage of each local process')
-    .option('--seconds <n>', 'duration of the measurement, in seconds', whole(1, 600), 10)
-    .option('--json', 'print the result as JSON')
-    .action(does(async () => (await import('../testing/figures/footprint.ts')).footprint));
   program
     .command('passwords')
     .helpCommand(false)
@@ -294,13 +287,6 @@ async function prepare(program: Command, command: Command): Promise<void> {
   const { name } = invocation;
   for (const warning of checkOptions(invocation))
     program.configureOutput().writeErr?.(`Warning: ${warning}\n`);
-  const keepsResults = name === 'bench' && command.opts()['keep'] === true;
-  if (!IS_CHECKOUT && (name === 'measure' || keepsResults)) {
-    throw new UsageError(
-      `holdfast ${name}${keepsResults ? ' --keep' : ''} needs a git checkout of holdfast, and ` +
-        'this is an installed package. Clone the repository, run npm ci, and run it there.',
-    );
-  }
   const { npm_lifecycle_event: script, npm_config_data: taken } = process.env;
   if (script === name && taken !== undefined) {
     throw new UsageError(
@@ -353,7 +339,7 @@ export function createProgram(): Command {
   addDataAndSessions(program);
   addUpgradeCommand(program);
   addBackups(program);
-  addTestingCommands(program);
+  addDrillCommands(program);
   return program;
 }
 

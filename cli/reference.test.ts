@@ -45,7 +45,7 @@ const commands = commandsOf(program);
 /** The global options that apply to a command. */
 function globalOptions(name: string): readonly string[] {
   if (name === 'synth' || scopeOf(name) === 'kubernetes installation') return ['--namespace'];
-  if (name === 'chaos' || name === 'measure') return ['--target', '--namespace'];
+  if (name === 'chaos') return ['--target', '--namespace'];
   if (scopeOf(name) === 'local installation') return ['--data'];
   if (scopeOf(name) !== 'installation') return [];
   return ['--data', '--target', '--namespace', ...(FOR_ONE_SHARD.has(name) ? ['--shard'] : [])];

@@ -20,9 +20,7 @@ const found = (pattern: RegExp): readonly (readonly [file: string, word: string]
   );
 
 test('every command and npm script mentioned in the docs or sources exists', () => {
-  const commands = new Set(
-    createProgram().commands.flatMap((one) => [one.name(), ...one.aliases()]),
-  );
+  const commands = new Set(createProgram().commands.map((one) => one.name()));
   const named = found(/(?:npx|kubectl) holdfast (?:--\w+ \w+ )?([a-z][a-z-]*)/g);
   assert.ok(named.length > 30);
   assert.deepEqual(

@@ -42,10 +42,8 @@ export function chosen<T extends Named>(
   return names.map((name) => {
     const found = all.find((one) => one.name === name);
     if (found !== undefined) return found;
-    const command = what === 'drill' ? 'drill' : 'bench';
-    throw new UsageError(
-      `Unknown ${what} ${JSON.stringify(name)}. Run npx holdfast ${command} for the list.`,
-    );
+    const command = what === 'drill' ? 'npx holdfast drill' : 'npm run bench';
+    throw new UsageError(`Unknown ${what} ${JSON.stringify(name)}. Run ${command} for the list.`);
   });
 }
 

@@ -26,7 +26,7 @@ test('drills run in the order in which the command line lists them', () => {
     message: 'Unknown drill "koa-kil". Run npx holdfast drill for the list.',
   });
   assert.throws(() => chosen(['page'], [], 'case'), {
-    message: 'Unknown case "page". Run npx holdfast bench for the list.',
+    message: 'Unknown case "page". Run npm run bench for the list.',
   });
 });
 

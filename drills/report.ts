@@ -24,28 +24,10 @@ interface ChaosReport extends Pick<Totals, 'faults' | 'operations'> {
   readonly changedRows: readonly string[];
 }
 
-interface BenchReport {
-  readonly machine: string;
-  readonly pairs: number;
-  readonly seconds: number;
-  readonly production: boolean;
-  readonly results: readonly {
-    readonly rows: readonly { readonly target?: readonly [string, number] }[];
-  }[];
-}
-
-/** The machine-readable result of a command. */
-export type Report = DrillReport | ChaosReport | BenchReport;
-
-/**
- * Functions that transform every report, in order, before the report is printed. For backward
- * compatibility, cli/compat/ registers filters that support the field names and the `--json FILE`
- * option of earlier releases.
- */
-export const reportFilters: ((report: Report) => Report)[] = [];
-
-/** Passes a report through the filters, and prints it if `json` is set. */
-export function publish(report: Report, { json }: { readonly json?: boolean }): void {
-  const filtered = reportFilters.reduce((current, filter) => filter(current), report);
-  if (json === true) process.stdout.write(`${JSON.stringify(filtered, undefined, 2)}\n`);
+/** Prints a report if `json` is set. */
+export function publish(
+  report: DrillReport | ChaosReport,
+  { json }: { readonly json?: boolean },
+): void {
+  if (json === true) process.stdout.write(`${JSON.stringify(report, undefined, 2)}\n`);
 }

@@ -223,16 +223,6 @@ test(
   },
 );
 
-test('the installed package rejects commands that need a git checkout', LONG, async () => {
-  const { cwd, holdfast } = await project();
-  for (const command of ['measure stack', 'bench --keep all']) {
-    await assert.rejects(user.run(cwd, `${holdfast} ${command}`), {
-      code: 2,
-      stderr: /needs a git checkout of holdfast/,
-    });
-  }
-});
-
 slowTest(
   "the README's quick start works after the npm tarball is installed into a project",
   LONG,

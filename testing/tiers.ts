@@ -65,7 +65,7 @@ const RANKS: readonly (readonly string[])[] = [
   // Acknowledged writes and stored data.
   [
     '{data,operator}/**',
-    '{cli/compat,testing/simulation,common/servers/sync-proxy,testing/rewind}/**',
+    '{testing/releases,testing/simulation,common/servers/sync-proxy,testing/rewind}/**',
   ],
   // The results that an application sees.
   ['{gateway,common/mysql-client,service}/**', '{drills/sql,testing/oracle}/**'],

@@ -40,7 +40,7 @@ const SUPERFLUOUS: readonly (readonly [line: string, ...flags: string[]])[] = [
   ['dashboard --port 1', '--port'],
   ['dashboard --read-only --port 1'],
   ['dashboard a.jsonl --read-only', '--read-only'],
-  ['page a.jsonl --port 1 -n shop', '--namespace'],
+  ['dashboard a.jsonl --port 1 -n shop', '--namespace'],
   ['dashboard --target kubernetes --port 1'],
   ['logs -f', '--follow'],
   ['logs web-0 -f'],
@@ -55,11 +55,7 @@ const SUPERFLUOUS: readonly (readonly [line: string, ...flags: string[]])[] = [
   ['drill cpu-shortage-kill --minutes 1'],
   ['drill all --target kubernetes --here --url u', '--here'],
   ['chaos --data d --slack 2', '--data'],
-  ['measure stack --json --runs 2', '--json', '--runs'],
-  ['simulate --show --seed 2 --seeds 3', '--seeds'],
   ['history a.jsonl --data d -n shop', '--data', '--namespace'],
-  ['bench post-1 --pairs 1 --seconds 1 --gigabytes 2', '--gigabytes'],
-  ['bench backup --pairs 1 --seconds 1 --gigabytes 2', '--pairs', '--seconds'],
 ];
 
 test('the CLI warns about each option that has no effect on the given command, and about no other option', async () => {
@@ -72,7 +68,6 @@ test('the CLI warns about each option that has no effect on the given command, a
 test('a command refuses to act on the local stack when given a Kubernetes option such as --namespace', async () => {
   for (const [line, message] of [
     ['reload --target kubernetes', /npx holdfast synth, then kubectl apply/],
-    ['measure stack --target kubernetes', /measure stack does not support Kubernetes/],
     ['switchover -n shop', /Add --target kubernetes, or omit --namespace\.$/],
     ['reset --yes -n shop', /would act on a local one\. Omit --namespace\.$/],
     ['drill all --url u', /Add --target kubernetes, or omit --url\.$/],

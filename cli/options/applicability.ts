@@ -9,34 +9,11 @@ import type { Invocation } from './invocation.ts';
 import { acceptsKubernetes, scopeOf } from './target.ts';
 
 /** If `applies` is true, each of the flags causes the warning "--flag has no effect <reason>". */
-type Rule = readonly [applies: boolean, flags: readonly string[], reason: string];
+export type Rule = readonly [applies: boolean, flags: readonly string[], reason: string];
 
 const LOCATION = ['--target', '--namespace', '--data'];
 const KUBERNETES_ONLY = ['--namespace', '--url'];
 const DRILL_RUN = ['--runs', '--slack', '--out', '--json', '--url', '--namespace', '--data'];
-
-const SIZED_BENCHMARKS = new Set([
-  'all',
-  'backup',
-  'failover-memory',
-  'large-database',
-  'working-set',
-  'skewed-kill',
-  'verify',
-  'migration',
-  'recovery',
-  'replay',
-]);
-const SINGLE_RUN_BENCHMARKS = new Set(['backup', 'large-database', 'gateway-memory']);
-const UNTIMED_BENCHMARKS = new Set([
-  ...SINGLE_RUN_BENCHMARKS,
-  'migration',
-  'failover',
-  'failover-memory',
-  'failover-steps',
-  'mysql-primary-kill',
-  'peers-kill',
-]);
 
 const inPlaceRules = (): readonly Rule[] => [
   [true, ['--of', '--events'], 'on a restore into the running cluster'],
@@ -104,26 +81,6 @@ const COMMAND_RULES: Readonly<Record<string, (invocation: Invocation) => readonl
     [given.has('--rounds'), ['--minutes'], 'with --rounds'],
     [target === 'local', ['--data'], 'on chaos, which uses a temporary stack'],
   ],
-  measure: ({ operands, target }) => [
-    [true, ['--json'], 'on measure, which writes its results to the documentation'],
-    [target === 'local', ['--data'], 'on measure, which uses a temporary stack'],
-    [operands.every((name) => name === 'stack'), ['--runs', '--slack', '--out'], 'without a drill'],
-  ],
-  simulate: ({ given }) => [[given.has('--show'), ['--seeds', '--workers'], 'with --show']],
-  bench: ({ operands }) => [
-    [
-      operands.length === 0,
-      ['--pairs', '--seconds', '--gigabytes', '--production', '--keep'],
-      'on the list of benchmarks',
-    ],
-    [!operands.some((name) => SIZED_BENCHMARKS.has(name)), ['--gigabytes'], 'on these benchmarks'],
-    [
-      operands.every((name) => SINGLE_RUN_BENCHMARKS.has(name) || name === 'replay'),
-      ['--pairs'],
-      'on these benchmarks',
-    ],
-    [operands.every((name) => UNTIMED_BENCHMARKS.has(name)), ['--seconds'], 'on these benchmarks'],
-  ],
 };
 
 /** Whether the command line explicitly selects this machine, and not only by default. */
@@ -142,17 +99,15 @@ function scopeRules(invocation: Invocation): readonly Rule[] {
   ];
 }
 
-function refuseUnsupportedTarget({ name, target, operands }: Invocation): void {
-  const measuresStack = name === 'measure' && operands.every((one) => one === 'stack');
-  if (target === 'local' || (acceptsKubernetes(name) && !measuresStack)) return;
+function refuseUnsupportedTarget({ name, target }: Invocation): void {
+  if (target === 'local' || acceptsKubernetes(name)) return;
   const remedy =
     name === 'reload'
       ? 'To change settings there, run npx holdfast synth, then kubectl apply -f dist/, or run helm upgrade.'
       : 'Omit --target kubernetes.';
-  throw new UsageError(
-    `holdfast ${measuresStack ? 'measure stack' : name} does not support Kubernetes. ${remedy}`,
-    { code: 'UNSUPPORTED_PLATFORM' },
-  );
+  throw new UsageError(`holdfast ${name} does not support Kubernetes. ${remedy}`, {
+    code: 'UNSUPPORTED_PLATFORM',
+  });
 }
 
 /** Refuses options that select this machine when the command would act on Kubernetes. */

@@ -10,9 +10,7 @@ const complete = (...words: readonly string[]): Promise<readonly string[]> =>
   candidates(createProgram(), words);
 
 test('completes the first word with command names', async () => {
-  const commands = 'start stop status seed scale synth switchover sessions simulate site'.split(
-    ' ',
-  );
+  const commands = 'start stop status seed scale synth switchover sessions'.split(' ');
   assert.deepEqual(await complete('s'), commands);
   assert.deepEqual(await complete('--target', 'kubernetes', 'sta'), ['start', 'status']);
 });
@@ -24,7 +22,6 @@ test("completes a command's arguments, options and option values", async () => {
   assert.deepEqual(await complete('status', '--target', ''), ['local', 'kubernetes']);
   assert.deepEqual(await complete('backup', ''), ['list', 'changes', 'adopt', 'remove', 'repair']);
   assert.deepEqual(await complete('backup', 'changes', '--f'), ['--from']);
-  assert.deepEqual(await complete('measure', 'st'), ['stack']);
 });
 
 test('completes the argument of holdfast logs with the log names found in the --data directory', async () => {

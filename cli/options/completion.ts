@@ -28,12 +28,6 @@ const drills = async (): Promise<readonly string[]> => [
  */
 const NAMES: Readonly<Record<string, (dataDir: string) => Promise<readonly string[]>>> = {
   drill: drills,
-  measure: async () => ['stack', ...(await drills())],
-  bench: async () => [
-    'all',
-    'peers',
-    ...(await import('../../testing/bench/main.ts')).CASES.map(({ name }) => name),
-  ],
   logs: async (dataDir) => (await import('../../platform/local/commands/logs.ts')).logsOf(dataDir),
 };
 
@@ -59,11 +53,7 @@ export async function candidates(
   const [last = '', before = ''] = words.toReversed();
   const command = words
     .slice(0, -1)
-    .reduce(
-      (found, word) =>
-        found.commands.find((one) => [one.name(), ...one.aliases()].includes(word)) ?? found,
-      program,
-    );
+    .reduce((found, word) => found.commands.find((one) => one.name() === word) ?? found, program);
   const options = [...new Set([...program.options, ...command.options])];
   const valued = options.find(
     (option) => option.required && [option.long, option.short].includes(before),

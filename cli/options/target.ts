@@ -60,12 +60,11 @@ const COMMANDS: Readonly<Record<Scope, readonly string[]>> = {
     'data discard',
     'drill',
     'chaos',
-    'measure',
     'dashboard',
   ],
-  'local installation': ['start', 'stop', 'seed', 'footprint', 'reset', 'reload', 'restore'],
+  'local installation': ['start', 'stop', 'seed', 'reset', 'reload', 'restore'],
   'kubernetes installation': ['adopt', 'uninstall'],
-  'this machine': ['history', 'simulate', 'conformance', 'bench'],
+  'this machine': ['history'],
   'any target': ['synth', 'completion'],
 };
 

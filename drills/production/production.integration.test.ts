@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { programPath } from '../../common/paths.ts';
 import { run } from '../../common/system/run.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
-import { runCli } from '../harness/cli.ts';
+import { runCli, startCli } from '../harness/cli.ts';
 import { Clocks } from '../stack/clocks.ts';
 import { Latency } from './latency.ts';
 
@@ -83,7 +84,8 @@ test('--production is rejected together with --here, --keep or a benchmark that 
     ['bench post-1 --keep', /omit --keep or --production/],
     ['bench peers-kill', /peers-kill does not support --production/],
   ] as const) {
-    const { code, stderr } = await runCli([...line.split(' '), '--production']);
+    const main = programPath(line.startsWith('bench') ? 'testing/scripts/main.ts' : 'cli/main.ts');
+    const { code, stderr } = await startCli([...line.split(' '), '--production'], {}, main).ended;
     assert.equal(code, 2, stderr);
     assert.match(stderr, message);
   }

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { checkOut, requiring } from '../releases/release.ts';
 import { TestStack } from '../fixtures/stack.ts';
+import { checkOut, requiring } from '../releases/release.ts';
 import { slowTest } from '../tiers.ts';
 import { buildAged } from './cluster.ts';
 import { operate } from './operations.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { programPath } from '../../common/paths.ts';
 import { startCli } from '../../drills/harness/cli.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 
@@ -18,7 +19,7 @@ function processesIn(directory: string): readonly string[] {
 }
 
 test(
-  'Ctrl-C during holdfast bench stops all processes that the benchmark started, and prints the results of the completed cases',
+  'Ctrl-C during npm run bench stops all processes that the benchmark started, and prints the results of the completed cases',
   {
     timeout: 150_000,
   },
@@ -28,6 +29,7 @@ test(
     const { child, ended } = startCli(
       ['bench', 'page-cached', 'page-redis', '--pairs', '1', '--seconds', '1'],
       { TMPDIR: temporary },
+      programPath('testing/scripts/main.ts'),
     );
     t.after(() => child.kill('SIGTERM'));
     child.stderr?.on('data', (text: string) => {

@@ -1,5 +1,5 @@
 /*
- * `holdfast bench` runs benchmark cases on temporary servers, and compares the results with
+ * `npm run bench` runs benchmark cases on temporary servers, and compares the results with
  * baselines. rounds.ts alternates the runs, and results.ts formats them.
  *
  * - cases/: the benchmark definitions
@@ -12,7 +12,6 @@ import { EXIT, UsageError } from '../../common/terminal/command.ts';
 import { reasonOf } from '../../common/terminal/reports.ts';
 import { chosen, inColumns, list, say, untilInterrupted } from '../../drills/command.ts';
 import { checkPrerequisites, CONDITIONS } from '../../drills/production/conditions.ts';
-import { publish } from '../../drills/report.ts';
 import {
   circumstancesNow,
   hardware,
@@ -93,7 +92,7 @@ export interface BenchOptions extends Pick<BenchContext, 'pairs' | 'seconds' | '
   readonly production?: boolean;
 }
 
-/** `holdfast bench`: runs the named cases, or lists all cases if none is named. */
+/** `npm run bench`: runs the named cases, or lists all cases if none is named. */
 export async function bench(options: BenchOptions, names: readonly string[]): Promise<number> {
   const { baseline, production = false } = options;
   if (production && options.keep)
@@ -225,7 +224,6 @@ function report(
     `Hardware: ${machine}, shared with the load generator. ${how}.\n\n${table}${LEGEND}`,
   );
   if (production) process.stdout.write(`${CONDITIONS}\n`);
-  publish({ machine, pairs, seconds, production, results }, {});
 }
 
 /** Replaces the recorded results of these cases. */

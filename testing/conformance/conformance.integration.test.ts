@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { compareSequence, type Sequence } from './sequence.ts';
 
-/** Fixed seeds keep this test reproducible. Use `npx holdfast conformance` to try new seeds. */
+/** Fixed seeds keep this test reproducible. Use `npm run conformance` to try new seeds. */
 const SEQUENCES: readonly (readonly [Sequence, what: string])[] = [
   [
     { states: 'bad', seed: 3, count: 10 },

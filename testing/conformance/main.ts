@@ -1,5 +1,5 @@
 /*
- * `holdfast conformance` checks that the simulation's model behaves like real MySQL. `sequence.ts`
+ * `npm run conformance` checks that the simulation's model behaves like real MySQL. `sequence.ts`
  * runs the same random commands (`random-commands.ts`, `commands.ts`) on real members
  * (`real-stage.ts`) and on the model (`model-stage.ts`), and compares their state (`view.ts`).
  */
@@ -25,7 +25,7 @@ interface ConformanceOptions {
 /** The number of most recent commands to print when the model differs from MySQL. */
 const SHOWN = 12;
 
-/** Runs `holdfast conformance`, and returns its exit code. */
+/** Runs `npm run conformance`, and returns its exit code. */
 export async function conformance({
   seeds,
   seed: first,

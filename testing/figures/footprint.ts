@@ -13,7 +13,7 @@ interface Options {
 
 const MEBI = 1024 * 1024;
 
-/** `holdfast footprint`: prints the memory and CPU usage of each process of a running stack. */
+/** `npm run footprint`: prints the memory and CPU usage of each process of a running stack. */
 export async function footprint({
   data: dataDir,
   seconds,
@@ -21,7 +21,7 @@ export async function footprint({
 }: Options): Promise<number> {
   if (process.platform !== 'linux') {
     throw new Problem(
-      'holdfast footprint requires Linux, because it reads memory usage from /proc.',
+      'npm run footprint requires Linux, because it reads memory usage from /proc.',
       { code: 'UNSUPPORTED_PLATFORM' },
     );
   }

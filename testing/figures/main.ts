@@ -35,7 +35,12 @@ try {
     const [program, ...argv] =
       step.command === 'fleet'
         ? (['testing/figures/fleet.ts', step.options] as const)
-        : (['cli/main.ts', step.command, ...step.names, ...step.options.split(' ')] as const);
+        : ([
+            'testing/scripts/main.ts',
+            step.command,
+            ...step.names,
+            ...step.options.split(' '),
+          ] as const);
     await untilIdle(say, signal);
     say(`Step ${index + 1} of ${steps.length}: ${program} ${argv.join(' ')}`);
     const code = await attached([process.execPath, programPath(program), ...argv]);

@@ -15,13 +15,13 @@ import {
 } from './tables/record.ts';
 import { writeFigures } from './tables/writer.ts';
 
-/** The argument of `holdfast measure` that selects startup time and idle resource usage. */
+/** The argument of `npm run measure` that selects startup time and idle resource usage. */
 const STACK = 'stack';
 /** How long a new stack gets to finish its setup and to slow its polling. */
 const SETTLE_MS = 60_000;
 const REST_MS = 30_000;
 
-/** `holdfast measure`: runs drills and records their results in the documentation. */
+/** `npm run measure`: runs drills and records their results in the documentation. */
 export async function measure(options: DrillOptions, names: readonly string[]): Promise<number> {
   const circumstances = circumstancesNow();
   let all = readFigures();

@@ -1,7 +1,7 @@
 import { PEER_CASES } from '../bench/cases/peers.ts';
 import type { AllFigures } from './tables/record.ts';
 
-/** One run of `holdfast bench --keep`, `holdfast measure` or fleet.ts. */
+/** One run of `npm run bench -- --keep`, `npm run measure` or fleet.ts. */
 export interface Step {
   readonly command: 'bench' | 'measure' | 'fleet';
   readonly names: readonly string[];

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { checkOut, openWorkspace, requiring, succeed } from '../releases/release.ts';
 import { startCli } from '../../drills/harness/cli.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
+import { checkOut, openWorkspace, requiring, succeed } from '../releases/release.ts';
 import { grantsIn } from './fixtures/test-bed.ts';
 
 const COMMIT = 'a998e23a';

@@ -1,5 +1,5 @@
 /*
- * `holdfast simulate` runs the real operator code against a deterministic model of a cluster,
+ * `npm run simulate` runs the real operator code against a deterministic model of a cluster,
  * injects a schedule of faults, and checks the safety invariants (`checks.ts`) at every step.
  *
  * - `mysql/` models the members, and `environment/` models time, the network, clients and faults.
@@ -31,7 +31,7 @@ interface SimulateOptions {
   readonly show?: boolean;
 }
 
-/** Runs `holdfast simulate`, and returns its exit code. */
+/** Runs `npm run simulate`, and returns its exit code. */
 export async function simulate({
   seeds,
   seed,

@@ -7,7 +7,7 @@ import { seededSchedules } from './seeds.ts';
 
 /**
  * The seeds are fixed, so that a new failure is caused by a code change and not by chance. Use `npx
- * holdfast simulate` to try new seeds.
+ * npm run simulate` to try new seeds.
  */
 const first = Number(process.env['SIMULATION_SEED'] ?? 795_380_608);
 const count = Number(process.env['SIMULATION_SEEDS'] ?? 2000);
@@ -20,7 +20,7 @@ test(
     assert.deepEqual(
       violations,
       [],
-      'npx holdfast simulate --seeds 1 --seed S shows the shortest history',
+      'npm run simulate -- --seeds 1 --seed S shows the shortest history',
     );
     assert.equal(done, count);
     assert.ok(simulatedMs >= done * 30_000, `${simulatedMs} ms for ${done} schedules`);

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { checkOut, requiring } from '../releases/release.ts';
 import { writeJson } from '../../common/system/write-json.ts';
 import { runCli, startCli } from '../../drills/harness/cli.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
@@ -14,6 +13,7 @@ import { recordFile } from '../../platform/local/stack/file-store.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
 import type { Checkpoint } from '../../platform/maintenance/passwords/next.ts';
 import { assertRotated } from '../fixtures/passwords.ts';
+import { checkOut, requiring } from '../releases/release.ts';
 import { slowTest } from '../tiers.ts';
 
 const OPTIONS = { timeout: 1_500_000 };

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { queryRestored, succeed } from '../../../testing/releases/release.ts';
 import { ARCHIVED_VARIABLE } from '../../../common/names.ts';
 import { builtInPaths } from '../../../data/backup/built-in.ts';
 import { DEFAULT_BACKUPS, startCli } from '../../../drills/harness/cli.ts';
 import { SLOW, waitFor } from '../../../drills/harness/wait.ts';
 import { set, TestStack } from '../../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
+import { queryRestored, succeed } from '../../../testing/releases/release.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { shardDirectory } from '../shards/paths.ts';
 import { storedSecrets } from '../stack/data-directory.ts';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { queryRestored, succeed } from '../../../testing/releases/release.ts';
 import { builtInPaths } from '../../../data/backup/built-in.ts';
 import { repositoryBytes } from '../../../data/backup/space/measure.ts';
 import { DEFAULT_BACKUPS } from '../../../drills/harness/cli.ts';
 import { SLOW, waitFor } from '../../../drills/harness/wait.ts';
 import { set, TestStack } from '../../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
+import { queryRestored, succeed } from '../../../testing/releases/release.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { pathsIn } from '../stack/layout.ts';
 

@@ -76,7 +76,7 @@ const kill: Case = {
 };
 
 /**
- * The benchmarks of `holdfast bench peers`, in order. The proxy benchmarks run first, before the
+ * The benchmarks of `npm run bench -- peers`, in order. The proxy benchmarks run first, before the
  * clusters for the remaining benchmarks are started. The benchmark that kills the primary runs
  * last.
  */

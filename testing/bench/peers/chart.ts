@@ -85,9 +85,7 @@ function sectionOf(
   const drawn = panels.flatMap(({ name, title, unit }, index) => {
     const result = results.find((one) => one.name === name && one.rows.length > 0);
     if (result === undefined)
-      throw new Error(
-        `The chart needs the results of ${name}. Run npx holdfast bench peers --keep.`,
-      );
+      throw new Error(`The chart needs the results of ${name}. Run npm run bench -- peers --keep.`);
     const x = LEFT + index * PANEL;
     return [text(x, 24, title, 'title'), text(x, 41, unit, 'note'), ...barsOf(result, x)];
   });
@@ -96,7 +94,7 @@ function sectionOf(
 }
 
 /**
- * Draws the results of `holdfast bench peers` as an SVG document. For holdfast, the chart shows the
+ * Draws the results of `npm run bench -- peers` as an SVG document. For holdfast, the chart shows the
  * default durability mode, through the gateway. The slow disk appears once its cases have results.
  * @throws Error if a benchmark on the local disk has no results
  */

@@ -1,4 +1,4 @@
-/** The labels of the result rows of `holdfast bench peers`. The chart looks up rows by label. */
+/** The labels of the result rows of `npm run bench -- peers`. The chart looks up rows by label. */
 export const LABELS = {
   stock: 'one stock server',
   group: 'Group Replication + Router',

@@ -54,7 +54,7 @@ export function withTables(document: string, { stack, drills }: AllFigures): str
     stack === null
       ? []
       : [
-          `## Startup and idle usage\n\n\`npx holdfast measure stack\`. Hardware: ${stack.machine}.\n`,
+          `## Startup and idle usage\n\n\`npm run measure -- stack\`. Hardware: ${stack.machine}.\n`,
           markdown([
             ['startup to the first write', 'memory of all processes (PSS)', 'idle CPU'],
             [

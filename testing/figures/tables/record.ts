@@ -79,7 +79,7 @@ export function circumstancesNow(): Circumstances {
   if (!existsSync(join(ROOT, '.git'))) {
     throw new UsageError(
       'Recording results in the documentation requires a git checkout of holdfast. ' +
-        'Use npx holdfast drill --json, or npx holdfast bench without --keep.',
+        'Use npx holdfast drill --json, or npm run bench without --keep.',
     );
   }
   // Ignore changes to the documentation, which earlier measurements may have rewritten.
