@@ -1,5 +1,5 @@
 import { byStart, isOk, ofType, type Finding, type Operation } from '../history.ts';
-import { firstUnexplained, type RegisterOperation } from './linearize.ts';
+import { firstUnexplained, type RegisterOperation } from '../../linearizability.ts';
 
 /** Checks that each register is linearizable. */
 export function checkRegisters(operations: readonly Operation[]): Finding[] {

@@ -1,4 +1,4 @@
-import { settledAt, type Operation, type RegisterAction } from '../history.ts';
+import { settledAt, type Operation, type RegisterAction } from './sql/history.ts';
 
 export type RegisterOperation = Operation<RegisterAction['type']>;
 type Value = number | null;
