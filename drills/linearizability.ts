@@ -1,63 +1,62 @@
-import { settledAt, type Operation, type RegisterAction } from './sql/history.ts';
+/** The sequential behavior of one register, and how its operations constrain a serial order. */
+export interface Model<Value, Operation> {
+  readonly initial: Value;
+  /** Returns the value after an operation, or undefined if its response is impossible for `value`. */
+  readonly apply: (value: Value, operation: Operation) => Value | undefined;
+  /** The latest time at which an operation can have taken effect. Infinity if its outcome is unknown. */
+  readonly settledAt: (operation: Operation) => number;
+  /** Whether an operation must be in the order. The others may be left out. */
+  readonly isRequired: (operation: Operation) => boolean;
+}
 
-export type RegisterOperation = Operation<RegisterAction['type']>;
-type Value = number | null;
+type Primitive = string | number | null;
 
 /** The register's value after some serial order, and the bits of the pending operations in that order. */
-interface State {
+interface State<Value> {
   readonly value: Value;
   readonly applied: bigint;
 }
 
-interface Pending {
-  readonly operation: RegisterOperation;
+interface Pending<Value> {
+  readonly apply: (value: Value) => Value | undefined;
   readonly bit: bigint;
   readonly isRequired: boolean;
 }
 
 const MAX_STATES = 20_000;
 
-/** Returns the value after an operation, or undefined if its response is impossible for `value`. */
-function apply(value: Value, operation: RegisterOperation): Value | undefined {
-  if (operation.type === 'read') return operation.value === value ? value : undefined;
-  if (operation.type === 'write') return operation.value;
-  const isDelete = operation.type === 'delete';
-  const matches = value !== null && (isDelete || (operation.expected ?? value) === value);
-  if (matches !== (operation.matched ?? matches)) return undefined;
-  if (!matches) return value;
-  return isDelete ? null : operation.value;
-}
-
 /**
- * Sweeps over the operations on one register, and keeps every state that a serial order can reach.
- * The time is linear in the length of the history, and exponential only in its concurrency.
- * @param required the operations that must be in the order. The others may be left out.
- * @returns the first operation that fits no order, or undefined if the history is linearizable
+ * Checks linearizability: whether the operations on one register have a serial order that explains
+ * every response, with each taking effect between its start and its end.
+ *
+ * Sweeps over the operations, and keeps every state that a serial order can reach. The time is
+ * linear in the length of the history, and exponential only in its concurrency.
+ * @returns the first operation that fits no order, undefined if the history is linearizable, or
+ * `undecided` if there are too many states
  */
-export function firstUnexplained(
-  operations: readonly RegisterOperation[],
-  required: ReadonlySet<RegisterOperation>,
-): RegisterOperation | undefined | 'undecided' {
-  const relevant = operations.filter((one) => one.type !== 'read' || required.has(one));
+export function firstUnexplained<Value extends Primitive, Operation extends { startMs: number }>(
+  operations: readonly Operation[],
+  { initial, apply, settledAt, isRequired }: Model<Value, Operation>,
+): Operation | undefined | 'undecided' {
   // The sort is stable, so operations that touch at one instant count as concurrent.
   const events = [
-    ...relevant.map((operation) => ({ operation, atMs: operation.startMs })),
-    ...relevant.map((operation) => ({ operation, atMs: settledAt(operation) })),
+    ...operations.map((operation) => ({ operation, atMs: operation.startMs })),
+    ...operations.map((operation) => ({ operation, atMs: settledAt(operation) })),
   ]
     .filter(({ atMs }) => atMs < Infinity)
     .sort((a, b) => a.atMs - b.atMs);
-  const pending = new Map<RegisterOperation, Pending>();
+  const pending = new Map<Operation, Pending<Value>>();
   let usedBits = 0n;
-  let states: readonly State[] = [{ value: null, applied: 0n }];
+  let states: readonly State<Value>[] = [{ value: initial, applied: 0n }];
   for (const { operation } of events) {
     const ending = pending.get(operation);
     if (ending === undefined) {
       const lowestFreeBit = ~usedBits & (usedBits + 1n);
       usedBits |= lowestFreeBit;
       pending.set(operation, {
-        operation,
+        apply: (value) => apply(value, operation),
         bit: lowestFreeBit,
-        isRequired: required.has(operation),
+        isRequired: isRequired(operation),
       });
       continue;
     }
@@ -74,15 +73,15 @@ export function firstUnexplained(
 }
 
 /** Applies pending operations in every order, up to `ending`. The rest can still be applied later. */
-function reachable(
-  from: readonly State[],
-  pending: readonly Pending[],
-  ending: Pending,
-): readonly State[] {
+function reachable<Value extends Primitive>(
+  from: readonly State<Value>[],
+  pending: readonly Pending<Value>[],
+  ending: Pending<Value>,
+): readonly State<Value>[] {
   const requiredBits = pending.reduce((bits, one) => (one.isRequired ? bits | one.bit : bits), 0n);
-  const states: State[] = [];
+  const states: State<Value>[] = [];
   const seen = new Map<string, bigint[]>();
-  function add(state: State): void {
+  function add(state: State<Value>): void {
     const key = `${state.value} ${state.applied & (requiredBits | ending.bit)}`;
     const others = seen.get(key) ?? [];
     // A state that has used only a subset of these optional operations can do all that this one can.
@@ -95,8 +94,8 @@ function reachable(
   for (const { value, applied } of states) {
     if (states.length > MAX_STATES) break;
     if ((applied & ending.bit) !== 0n) continue;
-    for (const { operation, bit } of pending) {
-      const after = (applied & bit) === 0n ? apply(value, operation) : undefined;
+    for (const { apply, bit } of pending) {
+      const after = (applied & bit) === 0n ? apply(value) : undefined;
       if (after !== undefined) add({ value: after, applied: applied | bit });
     }
   }

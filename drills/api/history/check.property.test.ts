@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import type { Shown } from './entry.ts';
-import { apply, unexplainedIn, type Input, type State, type Timed } from './linearizable.ts';
 import {
   create,
   kindsIn,
@@ -15,77 +14,6 @@ import {
 } from './testing.ts';
 
 const RUNS = { numRuns: 300 };
-
-/** The brute-force reference implementation, which tries every order of the operations. */
-function hasOrder(state: State, left: readonly Timed[]): boolean {
-  const firstEndMs = Math.min(...left.map((one) => one.endMs));
-  return (
-    left.length === 0 ||
-    left.some((one) => {
-      const next = one.startMs > firstEndMs ? undefined : apply(state, one.input);
-      return (
-        next !== undefined &&
-        hasOrder(
-          next,
-          left.filter((other) => other !== one),
-        )
-      );
-    })
-  );
-}
-
-const input: fc.Arbitrary<Input> = fc.oneof(
-  fc.record({ action: fc.constant('read' as const), value: fc.constantFrom(null, 1, 2, 3) }),
-  fc.record({
-    action: fc.constant('change' as const),
-    value: fc.constantFrom(null, 2, 3),
-    expects: fc.constantFrom(null, null, 1, 2),
-    result: fc.constantFrom(
-      'done' as const,
-      'done' as const,
-      'not found' as const,
-      'precondition failed' as const,
-    ),
-  }),
-);
-
-const timed: fc.Arbitrary<Timed> = fc
-  .tuple(input, fc.nat(20), fc.integer({ min: 1, max: 12 }), fc.nat(5))
-  .map(([asked, startMs, ms, dice]) =>
-    dice === 0 && asked.action === 'change'
-      ? { input: { ...asked, result: null }, startMs, endMs: Infinity }
-      : { input: asked, startMs, endMs: startMs + ms },
-  );
-
-test('the linearizability search agrees with brute force', () => {
-  const made: Timed = { input: { action: 'create', value: 1 }, startMs: -10, endMs: -5 };
-  const counts = { explained: 0, unexplained: 0 };
-  fc.assert(
-    fc.property(fc.array(timed, { minLength: 1, maxLength: 6 }), (operations) => {
-      const all = [made, ...operations];
-      const isExplained = unexplainedIn(all) === undefined;
-      counts[isExplained ? 'explained' : 'unexplained'] += 1;
-      assert.equal(isExplained, hasOrder('new', all));
-    }),
-    { numRuns: 3000 },
-  );
-  assert.ok(counts.explained > 100 && counts.unexplained > 100, JSON.stringify(counts));
-});
-
-test('the linearizability search returns undecided when it reaches its step limit', () => {
-  const change: Timed = {
-    input: { action: 'change', value: 2, expects: null, result: null },
-    startMs: 0,
-    endMs: Infinity,
-  };
-  assert.equal(
-    unexplainedIn(
-      Array.from({ length: 30 }, () => change),
-      5,
-    ),
-    'undecided',
-  );
-});
 
 /** A request that takes effect atomically, with the timing that its client observes. */
 interface Step {
@@ -105,7 +33,7 @@ const step: fc.Arbitrary<Step> = fc.record({
 
 /** Builds a linearizable history of one row, in which the steps take effect 10 ms apart. */
 function seenOf(steps: readonly Step[]): { operations: readonly Told[]; final: readonly Shown[] } {
-  let state: State = 1;
+  let state: number | 'deleted' = 1;
   const operations = [create([0, 5], [7, 'a', 1])];
   for (const [index, { kind, beforeMs, afterMs, hasResponse }] of steps.entries()) {
     const atMs = 50 + index * 10;

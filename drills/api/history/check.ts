@@ -11,7 +11,7 @@ export interface HistoryVerdict {
   /** The number of reads checked for staleness, which excludes responses with `X-Freshness`. */
   readonly reads: number;
   readonly rows: number;
-  /** The number of rows for which the linearizability search reached its step limit. */
+  /** The number of rows for which the linearizability search reached its limit. */
   readonly undecided: number;
   readonly wrong: readonly Wrong[];
 }

@@ -1,17 +1,12 @@
+import { firstUnexplained, type Model } from '../../linearizability.ts';
 import { etagOf, type Operations, type Write } from './operations.ts';
 import type { Wrong } from './violation.ts';
 
-/**
- * Checks linearizability: whether a row's concurrent operations have a serial order that explains
- * every response, with each operation taking effect between its start and end. Uses Wing and Gong's
- * search with Lowe's memoization.
- */
-
 /** The state of a row: not created yet, its current value, or deleted. */
-export type State = number | 'new' | 'deleted';
+type State = number | 'new' | 'deleted';
 
 /** An operation on a row, with its result. A null `value` means that the row is absent. */
-export type Input =
+type Input =
   | { readonly action: 'create'; readonly value: number }
   | { readonly action: 'read'; readonly value: number | null }
   | {
@@ -24,7 +19,7 @@ export type Input =
     };
 
 /** One operation on one row. */
-export interface Timed {
+interface Timed {
   readonly input: Input;
   readonly startMs: number;
   /**
@@ -38,7 +33,7 @@ export interface Timed {
  * Returns a row's state after an operation, or undefined if the operation's result is impossible in
  * this state. A row can be created only once.
  */
-export function apply(state: State, input: Input): State | undefined {
+function apply(state: State, input: Input): State | undefined {
   if (input.action === 'create') return state === 'new' ? input.value : undefined;
   const value = typeof state === 'number' ? state : null;
   if (input.action === 'read') return input.value === value ? state : undefined;
@@ -48,57 +43,17 @@ export function apply(state: State, input: Input): State | undefined {
   return right === 'done' ? (input.value ?? 'deleted') : state;
 }
 
-/** The maximum number of search steps per row. */
-const STEP_LIMIT = 100_000;
-
-/**
- * Searches for a serial order of one row's operations that is consistent with every response.
- * @returns undefined if such an order exists, or `undecided` if the search reaches its step limit.
- * Otherwise, returns the first operation whose response fits no order.
- */
-export function unexplainedIn(
-  operations: readonly Timed[],
-  limit = STEP_LIMIT,
-): Timed | undefined | 'undecided' {
-  const all = operations
-    .toSorted((a, b) => a.startMs - b.startMs)
-    .map((operation, index) => ({ ...operation, bit: 1n << BigInt(index) }));
-  // The depth-first search's stack of partial operation orders that remain to be extended.
-  const beginnings = [{ state: 'new' as State, done: 0n, leftOf: () => all }];
-  const tried = new Set<string>();
-  let latest: Timed | undefined;
-  for (let next = beginnings.pop(); next !== undefined; next = beginnings.pop()) {
-    const { state, done, leftOf } = next;
-    const text = `${done.toString(32)} ${state}`;
-    if (tried.has(text)) continue;
-    if (tried.size === limit) return 'undecided';
-    tried.add(text);
-    const left = leftOf();
-    let [due] = left;
-    if (due === undefined) return undefined;
-    const longer: typeof beginnings = [];
-    for (const [index, operation] of left.entries()) {
-      // `due` ended before this operation started, so `due` must come first.
-      if (operation.startMs > due.endMs) break;
-      if (operation.endMs < due.endMs) due = operation;
-      const after = apply(state, operation.input);
-      if (after !== undefined)
-        longer.push({
-          state: after,
-          done: done | operation.bit,
-          leftOf: () => left.toSpliced(index, 1),
-        });
-    }
-    beginnings.push(...longer.toReversed());
-    if (latest === undefined || due.endMs > latest.endMs) latest = due;
-  }
-  return latest;
-}
+const ROW: Model<State, Timed> = {
+  initial: 'new',
+  apply: (state, { input }) => apply(state, input),
+  settledAt: ({ endMs }) => endMs,
+  isRequired: ({ endMs }) => endMs < Infinity,
+};
 
 /**
  * Checks each row for linearizability, using all writes, the no-cache reads by ID, and the final
  * table.
- * @returns the violations, and the number of rows for which the search reached its step limit
+ * @returns the violations, and the number of rows for which the search reached its limit
  */
 export function checkOrder(operations: Operations): {
   readonly undecided: number;
@@ -107,7 +62,7 @@ export function checkOrder(operations: Operations): {
   const wrong: Wrong[] = [];
   let undecided = 0;
   for (const [row, timed] of operationsByRow(operations)) {
-    const unexplained = unexplainedIn(timed);
+    const unexplained = firstUnexplained(timed, ROW);
     if (unexplained === 'undecided') undecided += 1;
     else if (unexplained !== undefined)
       wrong.push({

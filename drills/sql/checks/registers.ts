@@ -1,5 +1,36 @@
-import { byStart, isOk, ofType, type Finding, type Operation } from '../history.ts';
-import { firstUnexplained, type RegisterOperation } from '../../linearizability.ts';
+import { firstUnexplained } from '../../linearizability.ts';
+import {
+  byStart,
+  isOk,
+  ofType,
+  settledAt,
+  type Finding,
+  type Operation,
+  type RegisterAction,
+} from '../history.ts';
+
+type RegisterOperation = Operation<RegisterAction['type']>;
+type Value = number | null;
+
+function apply(value: Value, operation: RegisterOperation): Value | undefined {
+  if (operation.type === 'read') return operation.value === value ? value : undefined;
+  if (operation.type === 'write') return operation.value;
+  const isDelete = operation.type === 'delete';
+  const matches = value !== null && (isDelete || (operation.expected ?? value) === value);
+  if (matches !== (operation.matched ?? matches)) return undefined;
+  if (!matches) return value;
+  return isDelete ? null : operation.value;
+}
+
+/** @param required the operations that must be in the order. An optional read constrains nothing. */
+const unexplainedIn = (
+  all: readonly RegisterOperation[],
+  required: ReadonlySet<RegisterOperation>,
+) =>
+  firstUnexplained<Value, RegisterOperation>(
+    all.filter((one) => one.type !== 'read' || required.has(one)),
+    { initial: null, apply, settledAt, isRequired: (one) => required.has(one) },
+  );
 
 /** Checks that each register is linearizable. */
 export function checkRegisters(operations: readonly Operation[]): Finding[] {
@@ -7,7 +38,7 @@ export function checkRegisters(operations: readonly Operation[]): Finding[] {
     ({ outcome }) => outcome !== 'failed',
   );
   return [...Map.groupBy(possible, ({ key }) => key)].flatMap(([key, all]): Finding[] => {
-    const unexplained = firstUnexplained(all, new Set(all.filter(isOk)));
+    const unexplained = unexplainedIn(all, new Set(all.filter(isOk)));
     if (unexplained === undefined) return [];
     if (unexplained === 'undecided') {
       const text = `Register ${key} has too many concurrent operations to check. Use shorter rounds.`;
@@ -34,8 +65,7 @@ function conflictIn(
   for (let size = needed.length; size > 0; size = Math.floor(size / 2)) {
     for (let at = 0; at < needed.length;) {
       const fewer = needed.toSpliced(at, size);
-      if (firstUnexplained(prefix, new Set([...fewer, unexplained])) === unexplained)
-        needed = fewer;
+      if (unexplainedIn(prefix, new Set([...fewer, unexplained])) === unexplained) needed = fewer;
       else at += size;
     }
   }
