@@ -2,15 +2,21 @@ import type { V1StatefulSet } from '@kubernetes/client-node';
 import { ConfigError } from '../common/config/environment.ts';
 import { mebibytes } from '../common/config/quantity.ts';
 import type { Settings } from '../common/config/settings.ts';
-import { WORKLOADS } from '../common/deployment/kubernetes.ts';
+import { SECRET, WORKLOADS } from '../common/deployment/kubernetes.ts';
 import { shardNamespace } from '../common/deployment/shard-names.ts';
+import { hasOlderPods, rollingUpgradeRefusal } from '../common/upgrades/older-pods.ts';
 import type { Manifest } from './objects.ts';
 import { manifestsOf } from './synth.ts';
 
 /* Compares new settings with earlier manifests, or with the objects of a running installation. */
 
+const setsIn = (manifests: readonly unknown[]): readonly V1StatefulSet[] =>
+  (manifests as readonly (V1StatefulSet | null)[])
+    .filter((one) => one?.kind === 'StatefulSet')
+    .map((one) => one as V1StatefulSet);
+
 /**
- * Refuses changes to immutable fields, and a lower `mysql.shards`.
+ * Refuses an unsupported rolling upgrade, changes to immutable fields, and a lower `mysql.shards`.
  * @param directory where `before` was read; undefined for the running installation
  */
 export function refuseChanges(
@@ -18,6 +24,7 @@ export function refuseChanges(
   settings: Settings,
   directory: string | undefined,
 ): void {
+  refuseRollingUpgrade(before, settings, directory);
   const origin =
     directory === undefined ? 'the installation was created' : `${directory} was generated`;
   const orDelete =
@@ -36,6 +43,27 @@ export function refuseChanges(
     throw new ConfigError([
       `mysql.shards: ${origin} with more than ${shards}, and shards cannot be removed, because rows are never moved. Keep the old value${orDelete}`,
     ]);
+}
+
+function refuseRollingUpgrade(
+  before: readonly unknown[],
+  { namespace }: Settings,
+  directory: string | undefined,
+): void {
+  if (!hasOlderPods(setsIn(before).flatMap(({ spec }) => spec?.template ?? []))) return;
+  const synth =
+    directory === undefined ? 'run synth without --live' : `delete ${directory}, run synth again`;
+  const problems = [
+    rollingUpgradeRefusal(
+      `run npx holdfast uninstall -n ${namespace}, ${synth}, and apply the manifests.`,
+    ),
+  ];
+  if ((before as readonly (Manifest | null)[]).some((one) => one?.kind === 'Secret'))
+    problems.push(
+      `The Secret ${SECRET.name} in ${namespace} is no longer in the manifests, and must not be ` +
+        'deleted. If you apply with pruning (kubectl --prune, Flux, Argo CD), protect it first.',
+    );
+  throw new ConfigError(problems);
 }
 
 export function movedWarnings(previous: readonly unknown[], namespace: string): readonly string[] {
@@ -69,10 +97,6 @@ export function forbiddenChanges(
   before: readonly unknown[],
   after: readonly unknown[],
 ): readonly string[] {
-  const setsIn = (manifests: readonly unknown[]): readonly V1StatefulSet[] =>
-    (manifests as readonly (V1StatefulSet | null)[])
-      .filter((one) => one?.kind === 'StatefulSet')
-      .map((one) => one as V1StatefulSet);
   return setsIn(after).flatMap((now) => {
     const { name, namespace } = now.metadata ?? {};
     const old = setsIn(before).find(

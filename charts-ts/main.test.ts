@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ConfigError } from '../common/config/environment.ts';
@@ -54,12 +54,19 @@ test("relative paths and holdfast.yaml are resolved against the user's working d
   assert.match(await print('-n', 'given'), /the namespace given,/);
 });
 
-test('if the previous manifests included the passwords Secret, synth warns that pruning would delete the Secret', async () => {
-  const print = async (): Promise<string> =>
-    (await runCli(['synth', '--out', join(directory, 'upgraded')])).stdout;
-  assert.doesNotMatch(await print(), /prun/);
+test('synth refuses to replace manifests that are too old for a rolling upgrade, and warns that pruning would delete their Secret', async () => {
+  await run({ out: 'upgraded' });
+  const members = join(directory, 'upgraded/50-mysql.yaml');
+  writeFileSync(members, readFileSync(members, 'utf8').replace('WARM_UP_SECONDS', 'OTHER'));
+  await refused(
+    { out: 'upgraded' },
+    /Refused a rolling upgrade.*uninstall -n holdfast, delete \S+upgraded, .* the manifests\.$/,
+  );
   writeFileSync(join(directory, 'upgraded/20-settings.yaml'), 'kind: Secret\n');
-  assert.match(await print(), /holdfast-passwords in holdfast is no longer in the manifests/);
+  await refused(
+    { out: 'upgraded' },
+    /holdfast-passwords in holdfast is no longer in the manifests/,
+  );
 });
 
 test('--set overrides the settings file', async () => {

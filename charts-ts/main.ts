@@ -16,7 +16,7 @@ import { ConfigError } from '../common/config/environment.ts';
 import { loadSettings, printWarnings, type Sources } from '../common/config/load.ts';
 import { exposureWarnings } from '../common/config/sections/api.ts';
 import { gatewayWarnings } from '../common/config/sections/gateway.ts';
-import { APP, LABELS, SECRET, WORKLOADS } from '../common/deployment/kubernetes.ts';
+import { APP, LABELS, WORKLOADS } from '../common/deployment/kubernetes.ts';
 import { virtualIpNamespace } from '../common/deployment/virtual-ip-pods.ts';
 import { diskProblem } from '../common/errors/problem.ts';
 import { EXIT, pathFrom, print } from '../common/terminal/command.ts';
@@ -65,7 +65,6 @@ export async function synth(options: SynthOptions): Promise<number> {
   const next = `kubectl apply -f ${relative(pathFrom('.'), directory) || '.'}/`;
   const by = file === undefined ? '' : `, with the settings in ${relative(pathFrom('.'), file)}`;
   print(`${directory}: ${count} files for the namespace ${all.namespace}${by}. Next: ${next}`);
-  if (previous.some(isKind('Secret'))) print(pruneWarning(all.namespace));
   if (all.databaseOnly && previous.some(isForApi)) print(apiRemovalHint(all.namespace));
   const hasVirtualIp = all.edge.virtualIp.enabled && !all.databaseOnly;
   if (!hasVirtualIp && previous.some(isKind('DaemonSet'))) print(removalHint(all.namespace));
@@ -101,12 +100,6 @@ const removalHint = (namespace: string): string =>
   'The virtual IP is no longer in the manifests, and kubectl apply does not remove it. Run: ' +
   `kubectl -n ${namespace} delete namespace,clusterrole,clusterrolebinding,role,rolebinding ` +
   virtualIpNamespace(namespace);
-
-/** The warning for an upgrade from manifests that still contained the passwords Secret. */
-const pruneWarning = (namespace: string): string =>
-  `The Secret ${SECRET.name} in ${namespace} is no longer in the manifests, and must not be ` +
-  'deleted. If you apply with pruning (kubectl --prune, Flux, Argo CD), protect it first: see ' +
-  '"Upgrading from 0.2.0" in docs/guides/upgrade.md.';
 
 /**
  * Reads the manifests that an earlier run wrote to the output directory, which is about to be

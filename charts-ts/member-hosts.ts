@@ -2,6 +2,7 @@ import type { V1ConfigMap, V1Container, V1PodSpec, V1VolumeMount } from '@kubern
 import type { Settings } from '../common/config/settings.ts';
 import { PORTS, SYNC_PROXY, podNames } from '../common/deployment/kubernetes.ts';
 import { SHARDS_VARIABLE } from '../common/deployment/shard-names.ts';
+import { admissionVariable } from './admission.ts';
 import type { Plain } from './components/access.ts';
 import { metaOf, podService, servicePort, type Manifest } from './objects.ts';
 import { domainOf, scratch, script } from './pods.ts';
@@ -58,8 +59,9 @@ export function memberServices(): readonly Manifest[] {
 /**
  * Gives a pod a hosts file with the members' ClusterIPs. An init container creates the file, and a
  * background process in the first container keeps it up to date.
+ * @param awaitsAdmission whether the init container, and so the whole pod, waits for the operator
  */
-export function withMemberHosts(pod: Plain<V1PodSpec>): V1PodSpec {
+export function withMemberHosts(pod: Plain<V1PodSpec>, { awaitsAdmission = true } = {}): V1PodSpec {
   const {
     initContainers = [],
     containers: [first, ...others],
@@ -69,6 +71,7 @@ export function withMemberHosts(pod: Plain<V1PodSpec>): V1PodSpec {
   const main: Plain<V1Container> = first;
   const { image, imagePullPolicy, resources, securityContext } = main;
   const env = main.env?.filter(({ name }) => name === SHARDS_VARIABLE) ?? [];
+  if (awaitsAdmission) env.push(admissionVariable());
   const create = {
     name: 'hosts',
     image,

@@ -6,7 +6,7 @@ import {
   text,
   type Config,
 } from '../common/config/environment.ts';
-import { ALLOW_PLAINTEXT_SETTING } from '../common/config/plaintext.ts';
+import { ADMITTED_VARIABLE } from '../common/deployment/kubernetes.ts';
 import { MEMBERS_SETTING, parseEndpoints, type Endpoint } from '../common/mysql/members.ts';
 import { SYNC_PROXIES_SETTING } from '../common/mysql/sync-proxy.ts';
 
@@ -132,7 +132,12 @@ const KUBERNETES = {
     fallback: '',
     meaning: "CA certificate (PEM) for verifying the members' TLS certificates",
   },
-  allowPlaintext: ALLOW_PLAINTEXT_SETTING,
+  admitted: {
+    variable: ADMITTED_VARIABLE,
+    parse: text,
+    fallback: '',
+    meaning: 'set once an operator has found no pod of an incompatible release',
+  },
   certificatesBy: {
     variable: 'CERTIFICATES_BY',
     parse: oneOf(MAKERS),

@@ -112,7 +112,7 @@ export const EVENT_CODES = {
   CERTIFICATES_ISSUED: info('Kubernetes: new server certificates were issued.'),
   VOLUME_EXPANSION_REQUESTED: info('Kubernetes: a claim was raised to `storage.growTo`.'),
   VOLUME_EXPANSION_REFUSED: warning('Kubernetes: the API server refused to expand a claim.'),
-  TLS_REQUIRED: info('Kubernetes: an upgrade from 0.1.0 has ended, and plaintext is refused.'),
+  UPGRADE_REFUSED: warning('Kubernetes: the running release is too old for a rolling upgrade.'),
   POD_REPLACED: warning('Kubernetes: a pod and its volume are replaced, as requested.'),
   POD_REPLACEMENT_REFUSED: warning('Kubernetes: replacing a pod and its volume would be unsafe.'),
 } as const;

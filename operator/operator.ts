@@ -52,8 +52,6 @@ export interface Host {
   readonly passwords: { readonly operator: string; readonly replication: string };
   /** The CA certificate (PEM) for the members' TLS certificates; '' if they have none. */
   readonly ca: string;
-  /** Whether to accept a member that offers no TLS even though `ca` is set. Default: false. */
-  readonly allowPlaintext?: boolean;
   /** Publishes an event on the platform, such as a Kubernetes Event, if possible. Never throws. */
   readonly report: (event: OperatorEvent) => void;
   /** The platform's own fields in the operator's status. */
@@ -163,8 +161,8 @@ export function startOperator({ name, host, log, warmUpSeconds = 0 }: OperatorOp
   return operator;
 }
 
-const accessOf = ({ ca, allowPlaintext = false, passwords }: Host): Access => ({
-  open: sessionsWith(encryptionBy(ca, { allowPlaintext })),
+const accessOf = ({ ca, passwords }: Host): Access => ({
+  open: sessionsWith(encryptionBy(ca)),
   clock: CLOCK,
   login: { user: USERS.operator, password: passwords.operator },
 });

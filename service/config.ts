@@ -13,7 +13,6 @@ import {
   textSetting,
   type Variables,
 } from '../common/config/environment.ts';
-import { ALLOW_PLAINTEXT_SETTING } from '../common/config/plaintext.ts';
 import { type Endpoint, parseEndpoints, MEMBERS_SETTING } from '../common/mysql/members.ts';
 import { ACCESS_SETTINGS } from './access/access.ts';
 import { TUNING_SETTINGS } from './compat.ts';
@@ -54,7 +53,6 @@ const SETTINGS = {
   members: MEMBERS_SETTING,
   servicePassword: passwordSetting('service'),
   ca: MYSQL_CA_SETTING,
-  allowPlaintext: ALLOW_PLAINTEXT_SETTING,
   cacheLayer: {
     variable: 'CACHE',
     parse: oneOf(['sentinel', 'double', 'sharded']),
@@ -116,13 +114,12 @@ const SETTINGS = {
   },
 } as const;
 
-const { members, servicePassword, ca, allowPlaintext, logLevel } = SETTINGS;
+const { members, servicePassword, ca, logLevel } = SETTINGS;
 
 const MIGRATION_SETTINGS = {
   members,
   servicePassword,
   ca,
-  allowPlaintext,
   logLevel,
   migrationPassword: passwordSetting('migration'),
 } as const;

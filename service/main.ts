@@ -69,7 +69,6 @@ watchRedis(metrics.registry, () => store.isUsable());
 function open(cluster: ClientOptions, shard: number): Shard {
   const db = connect({
     ...cluster,
-    allowPlaintext: config.allowPlaintext,
     poolSize: config.poolSize,
     shareConnections: (environment()['MYSQL_POOL_SIZE'] ?? '') === '',
     log,

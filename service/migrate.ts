@@ -17,8 +17,7 @@ import { NotThisShard, shardMigrations } from './shards/prepare.ts';
 process.once('disconnect', () => process.exit());
 process.channel?.unref();
 
-const { members, servicePassword, migrationPassword, ca, allowPlaintext, logLevel } =
-  orExit(readMigrationConfig);
+const { members, servicePassword, migrationPassword, ca, logLevel } = orExit(readMigrationConfig);
 const shard = orExit(readShardNumber);
 const db = connect({
   members,
@@ -26,7 +25,6 @@ const db = connect({
   password: servicePassword,
   database: DATABASE,
   ca,
-  allowPlaintext,
   poolSize: 1,
   log: createLog('migrations', logLevel),
 });

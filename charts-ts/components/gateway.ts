@@ -10,6 +10,7 @@ import { SETTINGS_VARIABLE } from '../../common/deployment/gateway-settings.ts';
 import { PORTS, TLS_FILES } from '../../common/deployment/kubernetes.ts';
 import { commandLineOf, commandOf } from '../../common/deployment/programs.ts';
 import { USERS } from '../../common/names.ts';
+import { admissionVariable } from '../admission.ts';
 import { watchingHosts, withMemberHosts } from '../member-hosts.ts';
 import {
   disruptionBudget,
@@ -87,6 +88,7 @@ export function procedureContainers(settings: Settings): V1Container[] {
       command: ['sh', '-c', script],
       env: [
         ...installerVariables(settings),
+        admissionVariable(),
         variable('LOG_LEVEL', settings.logLevel),
         ...shardVariables(settings, 'operator'),
       ],

@@ -26,6 +26,7 @@ import { ROOT } from '../../common/paths.ts';
 import {
   accountStatements,
   NO_ACCOUNTS,
+  requirementStatement,
   type Account,
 } from '../../common/servers/mysql/accounts.ts';
 import { initFile } from '../../common/servers/mysql/init-file.ts';
@@ -43,7 +44,6 @@ import {
   servicePort,
   type Manifest,
 } from '../objects.ts';
-import { PLAINTEXT_VARIABLE, REQUIRE_TLS_LINE } from '../plaintext.ts';
 import {
   CERTIFICATE_MOUNT,
   PASSWORDS_MOUNT,
@@ -82,7 +82,7 @@ function accountsScript(): string {
     ACCOUNTS.map((account) => [account, `$(password ${keyOf(account)})`]),
   ) as Record<Account, string>;
   const statements = initFile({
-    accounts: accountStatements(variables, REQUIRE_TLS_LINE),
+    accounts: accountStatements(variables, `${requirementStatement('SSL')};`),
     defaultZone: `\${${DEFAULT_ZONE_VARIABLE}:-}`,
   });
   // The shell would replace the delimiter $$ with its process ID.
@@ -201,7 +201,6 @@ const environmentOf = ({ namespace, cluster }: Settings): V1EnvVar[] => [
   variable('MYSQL_ADMIN_PORT', PORTS.mysqlAdmin),
   variable('MYSQL_SUPERVISOR_USER', USERS.supervisor),
   variable('MYSQL_REPLICATION_USER', USERS.replication),
-  PLAINTEXT_VARIABLE,
 ];
 
 const containerOf = (settings: Settings): V1Container => ({

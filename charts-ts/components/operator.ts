@@ -19,6 +19,7 @@ import {
 import { commandLineOf, commandOf } from '../../common/deployment/programs.ts';
 import { EXPANDABLE_CLAIMS } from '../../common/deployment/volumes.ts';
 import { USERS } from '../../common/names.ts';
+import { admissionVariable } from '../admission.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import {
   HEADLESS,
@@ -29,7 +30,6 @@ import {
   servicePort,
   type Manifest,
 } from '../objects.ts';
-import { PLAINTEXT_VARIABLE } from '../plaintext.ts';
 import {
   LOOKUP_THREADS,
   caVariable,
@@ -107,7 +107,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   ...(settings.tls.secret === ''
     ? [caVariable('mysql', settings, 'optional')]
     : [caVariable('mysql', settings), variable('CERTIFICATES_BY', 'others')]),
-  PLAINTEXT_VARIABLE,
+  admissionVariable('optional'),
 ];
 
 const containerOf = (settings: Settings, variables: readonly V1EnvVar[]): V1Container => ({
@@ -146,7 +146,7 @@ const migrationsOf = (settings: Settings, shard?: number): V1Container => ({
   env: [
     membersVariable(settings),
     caVariable('mysql', settings),
-    PLAINTEXT_VARIABLE,
+    admissionVariable(),
     secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
     secretVariable('MYSQL_MIGRATION_PASSWORD', USERS.migration),
     ...(shard === undefined ? [] : [variable('SHARD', shard)]),
@@ -198,7 +198,7 @@ export const operator = (
       strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } },
       template: {
         metadata: { labels: selectorOf('operator') },
-        spec: withMemberHosts(podOf(settings, shard, variables)),
+        spec: withMemberHosts(podOf(settings, shard, variables), { awaitsAdmission: false }),
       },
     },
   } satisfies V1Deployment,

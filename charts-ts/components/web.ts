@@ -21,7 +21,6 @@ import {
   servicePort,
   type Manifest,
 } from '../objects.ts';
-import { PLAINTEXT_VARIABLE } from '../plaintext.ts';
 import {
   LOOKUP_THREADS,
   caVariable,
@@ -91,7 +90,6 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
   variable('CACHE_MEMORY_MB', settings.web.cacheMemoryMB),
   variable('LOG_LEVEL', settings.logLevel),
   caVariable('mysql', settings),
-  PLAINTEXT_VARIABLE,
   caVariable('redis', settings),
   secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
   secretVariable('REDIS_PASSWORD', SECRET.redisService),

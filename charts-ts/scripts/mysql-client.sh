@@ -30,13 +30,13 @@ query() { run_client -e "$@"; }
 run_client() {
   [ "$client_settings" -nt "$passwords/$MYSQL_SUPERVISOR_USER" ] || write_client_settings
   # Another member is verified. The pod's own address needs no network, and must still be reached
-  # to replace a certificate that is no longer valid. In an upgrade, pods of 0.1.0 run this script
-  # too, without a CA and with the client settings that they wrote.
-  if [ -n "${ASK:-}" ] && [ -e "$ca" ]; then
+  # to replace a certificate that is no longer valid.
+  if [ -n "${ASK:-}" ]; then
     set -- --ssl-mode=VERIFY_IDENTITY --ssl-ca="$ca" "$@"
+  else
+    # No packet to the pod's own address is lost, so a slow login is worth waiting for.
+    set -- --connect-timeout=5 "$@"
   fi
-  # No packet to the pod's own address is lost, so a slow login is worth waiting for.
-  [ -n "${ASK:-}" ] || set -- --connect-timeout=5 "$@"
   mysql --defaults-file="$client_settings" --host="${ASK:-$POD_IP}" --batch --skip-column-names \
     "$@"
 }

@@ -144,10 +144,10 @@ spec:
                   key: ca.crt
                   name: holdfast-tls
                   optional: true
-            - name: MYSQL_ALLOW_PLAINTEXT
+            - name: PODS_MAY_START
               valueFrom:
                 configMapKeyRef:
-                  key: allow-plaintext
+                  key: pods-may-start
                   name: holdfast-state
                   optional: true
           image: holdfast:dev
@@ -215,12 +215,11 @@ spec:
                 secretKeyRef:
                   key: ca.crt
                   name: holdfast-tls
-            - name: MYSQL_ALLOW_PLAINTEXT
+            - name: PODS_MAY_START
               valueFrom:
                 configMapKeyRef:
-                  key: allow-plaintext
+                  key: pods-may-start
                   name: holdfast-state
-                  optional: true
             - name: MYSQL_SERVICE_PASSWORD
               valueFrom:
                 secretKeyRef:
@@ -466,6 +465,12 @@ spec:
             - /etc/holdfast-hosts/hosts.sh
             - create
             - /hosts/hosts
+          env:
+            - name: PODS_MAY_START
+              valueFrom:
+                configMapKeyRef:
+                  key: pods-may-start
+                  name: holdfast-state
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
           name: hosts

@@ -165,12 +165,6 @@ spec:
               value: holdfast_supervisor
             - name: MYSQL_REPLICATION_USER
               value: holdfast_replication
-            - name: MYSQL_ALLOW_PLAINTEXT
-              valueFrom:
-                configMapKeyRef:
-                  key: allow-plaintext
-                  name: holdfast-state
-                  optional: true
             - name: WARM_UP_SECONDS
               value: "600"
             - name: READINESS_FILE
@@ -338,6 +332,12 @@ spec:
             - /etc/holdfast-hosts/hosts.sh
             - create
             - /hosts/hosts
+          env:
+            - name: PODS_MAY_START
+              valueFrom:
+                configMapKeyRef:
+                  key: pods-may-start
+                  name: holdfast-state
           image: mysql:9.7
           imagePullPolicy: IfNotPresent
           name: hosts
@@ -635,6 +635,12 @@ spec:
             - /etc/holdfast-hosts/hosts.sh
             - create
             - /hosts/hosts
+          env:
+            - name: PODS_MAY_START
+              valueFrom:
+                configMapKeyRef:
+                  key: pods-may-start
+                  name: holdfast-state
           image: mysql:9.7
           imagePullPolicy: IfNotPresent
           name: hosts

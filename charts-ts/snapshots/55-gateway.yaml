@@ -239,6 +239,12 @@ spec:
             - /etc/holdfast-hosts/hosts.sh
             - create
             - /hosts/hosts
+          env:
+            - name: PODS_MAY_START
+              valueFrom:
+                configMapKeyRef:
+                  key: pods-may-start
+                  name: holdfast-state
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
           name: hosts

@@ -130,12 +130,6 @@ spec:
                 secretKeyRef:
                   key: ca.crt
                   name: holdfast-tls
-            - name: MYSQL_ALLOW_PLAINTEXT
-              valueFrom:
-                configMapKeyRef:
-                  key: allow-plaintext
-                  name: holdfast-state
-                  optional: true
             - name: REDIS_CA
               valueFrom:
                 secretKeyRef:
@@ -232,6 +226,12 @@ spec:
             - /etc/holdfast-hosts/hosts.sh
             - create
             - /hosts/hosts
+          env:
+            - name: PODS_MAY_START
+              valueFrom:
+                configMapKeyRef:
+                  key: pods-may-start
+                  name: holdfast-state
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
           name: hosts

@@ -4,7 +4,13 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { settingsFrom } from '../../common/config/settings.ts';
-import { CERTIFICATE_SECRET, SECRET, certifiedNames } from '../../common/deployment/kubernetes.ts';
+import {
+  CERTIFICATE_SECRET,
+  SECRET,
+  STATE_CONFIG_MAP,
+  STATE_KEYS,
+  certifiedNames,
+} from '../../common/deployment/kubernetes.ts';
 import { newSecret, SECRET_KEYS } from '../../common/security/secrets.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { planCertificates } from '../../operator/kubernetes/secrets/certificate.ts';
@@ -49,6 +55,12 @@ export class TestNamespace {
       metadata: { name: CERTIFICATE_SECRET.name, namespace: this.name },
       stringData: planCertificates({}, certifiedNames(this.name), Date.now()),
     };
+    const state = {
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name: STATE_CONFIG_MAP, namespace: this.name },
+      data: { [STATE_KEYS.admitted]: 'yes' },
+    };
     this.kubectl(
       ['apply', '-f', '-'],
       [
@@ -56,6 +68,7 @@ export class TestNamespace {
         ...this.#of('20-settings.yaml'),
         passwords,
         certificate,
+        state,
         ...this.#of(file).map(change),
       ],
     );

@@ -15,10 +15,7 @@ export const WORKLOADS = {
   web: 'web',
   edge: 'edge',
   operator: 'operator',
-  /**
-   * The controller that runs planned maintenance, such as upgrades. It exists only in the first
-   * shard, and not in releases up to 0.3.0.
-   */
+  /** The controller that runs planned maintenance, such as upgrades. Only shard 0 has it. */
   maintenance: 'maintenance',
   /** The MySQL endpoint for applications. */
   gateway: 'gateway',
@@ -65,7 +62,7 @@ export const ANNOTATIONS = {
   initialized: 'holdfast/initialised',
   /** A digest of a pod's configuration. Changing it triggers a rollout. */
   checksum: 'holdfast/configuration',
-  /** Exposes the setting `cluster.domain` to the CLI, on MySQL pods. Absent before 0.3.0. */
+  /** Exposes the setting `cluster.domain` to the CLI, on MySQL pods. */
   clusterDomain: 'holdfast/cluster-domain',
 } as const;
 
@@ -174,7 +171,11 @@ export const STATE_KEYS = {
    * Sentinels were last reconciled.
    */
   reconciled: 'sentinels-reconciled',
+  /** Exists once an operator has found no pod of an incompatible release. New pods wait for it. */
+  admitted: 'pods-may-start',
 } as const;
+/** The environment variable that has the value of {@link STATE_KEYS.admitted}. */
+export const ADMITTED_VARIABLE = 'PODS_MAY_START';
 /** The ConfigMap in which the leading operator records events, one JSON object per line. */
 export const HISTORY_CONFIG_MAP = { name: 'holdfast-history', key: 'events' } as const;
 
@@ -198,7 +199,7 @@ export const MAINTENANCE_LEASE = 'holdfast-maintenance';
 /** The Secret with the credentials of a migration's source, created by `holdfast migrate start`. */
 export const MIGRATION_SECRET = 'holdfast-migration';
 
-/** The name of the sync proxy's container in a MySQL pod. Pods of releases up to 0.4.0 have none. */
+/** The name of the sync proxy's container in a MySQL pod. */
 export const SYNC_PROXY = 'sync-proxy';
 
 /** Ports inside the cluster. */

@@ -22,8 +22,6 @@ test('the client rejects invalid settings, and rejects any call after close()', 
   assert.throws(() => connect({ ...options, members: [] }), /members: expected at least one/);
   assert.throws(() => connect({ ...options, poolSize: 0 }), /poolSize: expected a number above 0/);
   assert.throws(() => connect({ ...options, deadlineMs: Infinity }), /deadlineMs: expected/);
-  const allowPlaintext = 'false' as unknown as boolean;
-  assert.throws(() => connect({ ...options, allowPlaintext }), /allowPlaintext: expected true or/);
   const client = connect(options);
   await client.close();
   await assert.rejects(client.read('SELECT 1'), /The client was closed/);

@@ -43,12 +43,6 @@ export interface ClientOptions {
   readonly database: string;
   /** The CA certificate (PEM) that verifies the members. Requires TLS. Default: no TLS. */
   readonly ca?: string;
-  /**
-   * Allows plaintext connections to a member without TLS even though `ca` is set. Once a TLS
-   * connection to a host succeeds, that host requires TLS. With this option, an attacker who can
-   * alter packets can learn the password. Default: false.
-   */
-  readonly allowPlaintext?: boolean;
   /** Maximum connections per pool. Each member has a read and a write pool. Default: 10. */
   readonly poolSize?: number;
   /**
@@ -161,9 +155,9 @@ export class Client {
 
   constructor(options: ClientOptions) {
     checkOptions(options);
-    const { members, user, password, database, ca = '', allowPlaintext = false } = options;
+    const { members, user, password, database, ca = '' } = options;
     const { poolSize = 10, shareConnections = false, log = SILENT, events = {} } = options;
-    this.#encryption = encryptionBy(ca, { allowPlaintext });
+    this.#encryption = encryptionBy(ca);
     const account = { user, password, database, encryption: this.#encryption };
     const targets = members.map((member) => ({ member: toMember(member), ...account }));
     const topology = new WatchedTopology({
@@ -382,13 +376,7 @@ export class Client {
 }
 
 function checkOptions(options: ClientOptions): void {
-  const { members, poolSize, deadlineMs, keepKeysHours, allowPlaintext = false } = options;
-  // Require a real boolean: the string "false" from an environment variable is truthy, and would
-  // allow plaintext.
-  if (typeof allowPlaintext !== 'boolean')
-    throw new InvalidInput(
-      `allowPlaintext: expected true or false, not ${JSON.stringify(allowPlaintext)}`,
-    );
+  const { members, poolSize, deadlineMs, keepKeysHours } = options;
   if (members.length === 0) throw new InvalidInput('members: expected at least one host:port');
   for (const [name, value] of Object.entries({ poolSize, deadlineMs, keepKeysHours })) {
     if (value !== undefined && !(value > 0 && value <= MAX_TIMER_MS))

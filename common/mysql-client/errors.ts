@@ -183,8 +183,7 @@ export class TlsRequired extends Error {
   constructor(host: string, options: ErrorOptions) {
     super(
       `Refused to log in at ${host}, because it offers no TLS. Enable TLS on that server, or ` +
-        'check who responds at its address. Only for an upgrade from a release without TLS, ' +
-        'set allowPlaintext',
+        'check who responds at its address',
       options,
     );
   }

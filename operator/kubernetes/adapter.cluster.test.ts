@@ -9,6 +9,7 @@ import { SECRET_KEYS } from '../../common/security/secrets.ts';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
 import { operatorConfig } from '../config.ts';
 import { type Host, CLOCK, startOperator, type Operator } from '../operator.ts';
+import { admitPods } from './admission.ts';
 import { openKubernetes } from './platform.ts';
 import { CertificateReconciler } from './secrets/certificate.ts';
 import { ensureSecret } from './secrets/secret.ts';
@@ -149,7 +150,11 @@ test(
     const later = new State(account, paths);
     assert.equal(await later.load(), true);
     await later.keepMark();
-    assert.equal((await readData(paths.configMaps('holdfast-state')))['initialised'], 'yes');
+    await admitPods({ api: account, paths, state: later });
+    assert.deepEqual(await readData(paths.configMaps('holdfast-state')), {
+      initialised: 'yes',
+      'pods-may-start': 'yes',
+    });
   },
 );
 

@@ -12,13 +12,13 @@ import { CLOCK as clock, type Host, type Operator } from '../operator.ts';
 import { NO_NOTICE, type MemberNotice, type Platform } from '../ports.ts';
 import { syncProxiesAt } from '../sync-proxies.ts';
 import type { OperatorView } from '../view.ts';
-import { EventQueue, type Subject } from './events/events.ts';
+import { admitPods, UpgradeRefused } from './admission.ts';
+import { EventQueue, sendEvent, type Subject } from './events/events.ts';
 import { historyConfigMap } from './events/history-store.ts';
 import { LayerEvents } from './events/layer-events.ts';
 import { gatewaysOf } from './gateways.ts';
 import { LeaseRenewer } from './lease/lease-renewer.ts';
 import { LEASE_MS } from './lease/lease.ts';
-import { decidePlaintext } from './plaintext.ts';
 import { Pods } from './pods.ts';
 import { readRevision } from './reconciler.ts';
 import { Publisher } from './routing/publisher.ts';
@@ -28,12 +28,13 @@ import { ownSecrets } from './secrets/ownership.ts';
 import { ensureSecret, type Passwords } from './secrets/secret.ts';
 import { watchedCertificates } from './secrets/watched-certificates.ts';
 import { State } from './state.ts';
-import { guardSyncProxies } from './sync-proxies.ts';
 import { PodWatch } from './watch.ts';
 import { Deletions } from './workloads/deletions.ts';
 
 /** Delay between attempts to read the passwords, ms. */
 const AGAIN_MS = 250;
+/** The same delay after a refused upgrade, which lasts until an administrator acts, ms. */
+const REFUSED_MS = 5000;
 /** The cached pods are considered stale after this long without data from the API server, ms. */
 const STALE_MS = 15_000;
 /** Each write of the history replaces the whole ConfigMap, so ordinary events wait this long, ms. */
@@ -43,7 +44,6 @@ const HISTORY_INTERVAL_MS = 5000;
 interface Found {
   readonly passwords: Passwords;
   readonly ca: string;
-  readonly allowPlaintext: boolean;
 }
 
 interface Dependencies extends Found {
@@ -84,7 +84,6 @@ class KubernetesHost implements Host {
   readonly platform: Platform;
   readonly passwords: Host['passwords'];
   readonly ca: string;
-  readonly allowPlaintext: boolean;
   readonly history: HistoryAccess;
   readonly certificates: readonly Source[];
   readonly #config: KubernetesConfig;
@@ -115,7 +114,6 @@ class KubernetesHost implements Host {
     };
     this.ca = dependencies.ca;
     this.certificates = watchedCertificates(this.history.gateways, this.ca);
-    this.allowPlaintext = dependencies.allowPlaintext;
     this.passwords = {
       operator: passwords[USERS.operator] ?? '',
       replication: passwords[USERS.replication] ?? '',
@@ -148,11 +146,7 @@ class KubernetesHost implements Host {
     this.platform = {
       members,
       hasBackups: config.backups === 'on',
-      syncProxies: guardSyncProxies(
-        syncProxiesAt(members, syncProxies),
-        pods,
-        onceEach(log, 'replicas can use their sync proxies'),
-      ),
+      syncProxies: syncProxiesAt(members, syncProxies),
       notice: (member) => this.#notice(member),
       initialized: () => state.initialized,
       markInitialized: () => state.markInitialized(),
@@ -260,16 +254,19 @@ function onceEach(log: Logger, end: string): (problem: string | undefined) => vo
 }
 
 async function readAll(
-  { operatorPassword, replicationPassword, ca, allowPlaintext, certificatesBy }: KubernetesConfig,
+  config: KubernetesConfig,
   { log, api, paths, state, certificates }: Omit<Dependencies, keyof Found>,
 ): Promise<Found> {
+  const { operatorPassword, replicationPassword, ca, admitted, certificatesBy } = config;
   const known: Passwords = {
     [USERS.operator]: operatorPassword,
     [USERS.replication]: replicationPassword,
   };
   const say = onceEach(log, 'the Secrets can be read');
+  let isRefused = false;
   for (;;) {
     try {
+      await admitPods({ api, paths, state });
       const { passwords, filled } = await ensureSecret({
         api,
         path: paths.secrets(),
@@ -278,18 +275,24 @@ async function readAll(
       });
       if (filled) log.info('new passwords were generated and stored in the Secret');
       await state.load();
-      const isAllowed = await decidePlaintext({ api, paths, state });
       const { ca: own } = await certificates.keep();
       await ownSecrets(api, paths);
-      return { passwords, ca: certificatesBy === 'operator' ? own : ca, allowPlaintext: isAllowed };
+      return { passwords, ca: certificatesBy === 'operator' ? own : ca };
     } catch (error) {
-      say((error as Error).message);
+      const { message: text } = error as Error;
+      say(text);
+      if (error instanceof UpgradeRefused && !isRefused) {
+        isRefused = true;
+        const at = new Date().toISOString();
+        const event = { at, code: 'UPGRADE_REFUSED', text, isWarning: true } as const;
+        await sendEvent(api, paths.events(), event, { name: config.podName, uid: config.podUid });
+      }
       // Fall back to the passwords in the environment variables, but only if the environment also
-      // has the CA certificate. An operator that started without the CA certificate would never use
-      // TLS.
-      if (![operatorPassword, replicationPassword, ca].includes(''))
-        return { passwords: known, ca, allowPlaintext };
-      await sleep(AGAIN_MS);
+      // has the CA certificate and the admission. An operator that started without the CA
+      // certificate would never use TLS.
+      if (!isRefused && ![operatorPassword, replicationPassword, ca, admitted].includes(''))
+        return { passwords: known, ca };
+      await sleep(isRefused ? REFUSED_MS : AGAIN_MS);
     }
   }
 }

@@ -23,7 +23,7 @@ const member = (
     labels: { 'app.kubernetes.io/component': 'mysql', 'controller-revision-hash': revision },
     ...(deleted ? { deletionTimestamp: new Date() } : {}),
   },
-  spec: { containers: [], initContainers: [{ name: 'hosts' }] },
+  spec: { containers: [] },
   status: {
     phase,
     containerStatuses: [{ name: 'mysql', state: runs ? { running: {} } : {} } as V1ContainerStatus],
@@ -72,7 +72,7 @@ test('a member whose pod was evicted is reported as leaving (about to stop)', ()
   assert.equal(pods.notice('mysql-0').leaving, true);
 });
 
-test('a pod is reported as outdated if its StatefulSet revision is old, unless the pod is from holdfast 0.2.0 (no "hosts" init container)', () => {
+test('a pod is reported as outdated if its StatefulSet revision is old', () => {
   const pods = new Pods();
   pods.replace([member('mysql-0'), member('mysql-2', { revision: 'r2' })]);
   assert.equal(pods.notice('mysql-0').outdated, false);
@@ -81,6 +81,4 @@ test('a pod is reported as outdated if its StatefulSet revision is old, unless t
     [pods.notice('mysql-0').outdated, pods.notice('mysql-2').outdated],
     [true, false],
   );
-  pods.apply('MODIFIED', Object.assign(member('mysql-0'), { spec: { containers: [] } }));
-  assert.equal(pods.notice('mysql-0').outdated, false);
 });

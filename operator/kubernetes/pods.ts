@@ -10,16 +10,6 @@ const ENDED = new Set(['Failed', 'Succeeded']);
 /** Whether a pod is in a terminal phase, so that none of its containers will run again. */
 export const hasEnded = (pod: Pod | undefined): boolean => ENDED.has(pod?.status?.phase ?? '');
 
-/**
- * Whether a pod resolves the other members' names through a hosts file.
- * Pods of release 0.2.0 use DNS instead, and may cache the old address of a replaced pod. So a
- * switchover should avoid the pods that a rollout has replaced, which it normally prefers. To
- * remove that preference, 0.2.0 pods are never reported as awaiting replacement. The switchover
- * then picks the pod with the lowest ordinal, which still has its old address.
- */
-const hasHostsFile = (pod: Pod | undefined): boolean =>
-  pod?.spec.initContainers?.some(({ name }) => name === 'hosts') === true;
-
 /** A cache of the pods, as the API server has reported them. */
 export class Pods {
   readonly #pods = new Map<string, Pod>();
@@ -77,7 +67,6 @@ export class Pods {
     return {
       leaving: replaced || pod?.metadata.deletionTimestamp !== undefined || hasEnded(pod),
       outdated:
-        hasHostsFile(pod) &&
         this.#updateRevision !== undefined &&
         revision !== undefined &&
         revision !== this.#updateRevision,

@@ -4,8 +4,8 @@ import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { type Api, type Paths, type Pod } from '../../common/kubernetes-client/api.ts';
 import type { Operator } from '../operator.ts';
 import type { Clock } from '../ports.ts';
+import { admitPods } from './admission.ts';
 import type { LeaseRenewer } from './lease/lease-renewer.ts';
-import { endPlaintext } from './plaintext.ts';
 import type { Pods } from './pods.ts';
 import { publishRedis } from './routing/discovery.ts';
 import { isReady } from './routing/prober.ts';
@@ -96,10 +96,10 @@ export class Reconciler {
       this.#rounds % SELDOM === 1
         ? [
             () => this.#restore(),
+            () => admitPods(this.#options),
             () => this.#renew(),
             () => ownSecrets(api, paths),
             () => this.#volumes.expand(),
-            () => endPlaintext(this.#options, operator),
           ]
         : [];
     const tasks = [

@@ -84,7 +84,7 @@ async function runClone(
 ): Promise<void> {
   const sql =
     `CLONE INSTANCE FROM '${USERS.replication}'@?:${donor.port} IDENTIFIED BY ? ` +
-    cloneTls(control.address, donor);
+    cloneTls(control.address);
   const lock = control.guardedLock();
   const session = await lock.openForClone();
   const over = new AbortController();
@@ -121,7 +121,7 @@ export async function whyCloneFails(
   donor: MemberAddress,
 ): Promise<string | undefined> {
   await allowDonor(control, donor);
-  const sql = `${TRIAL_CLONE_STATEMENT} ${cloneTls(control.address, donor)}`;
+  const sql = `${TRIAL_CLONE_STATEMENT} ${cloneTls(control.address)}`;
   const login = [USERS.replication, donor.host, donor.port, control.replicationPassword];
   try {
     await control.inOwnSession((session) => session.query(sql, TRIAL_MS, login));

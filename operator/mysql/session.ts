@@ -6,7 +6,6 @@ import {
   driverOptions,
   encrypted,
   hasEncrypted,
-  hasFallenBack,
   type Encryption,
 } from '../../common/mysql-client/connections/encryption.ts';
 import { LATE_LOGIN_MS } from '../../common/mysql-client/topology/latency.ts';
@@ -123,24 +122,19 @@ export const sessionsWith =
     encrypted(options.member.host, encryption, (used) => attempt(options, used));
 
 /**
- * Whether member `one` must use TLS to connect to member `other`. True if the operator has itself
- * connected to `one` over TLS, and has not had to fall back to plaintext with `other`. Such a
- * fallback happens only if the settings allow plaintext.
+ * The TLS options for CHANGE REPLICATION SOURCE. A member uses TLS if the operator has itself
+ * connected to it over TLS.
  */
-const canEncrypt = (one: Endpoint, other: Endpoint): boolean =>
-  hasEncrypted(one.host) && !hasFallenBack(other.host);
-
-/** The TLS options for CHANGE REPLICATION SOURCE. */
-export const replicationTls = (replica: Endpoint, source: Endpoint): string =>
-  canEncrypt(replica, source)
+export const replicationTls = (replica: Endpoint): string =>
+  hasEncrypted(replica.host)
     ? `SOURCE_SSL = 1, SOURCE_SSL_CA = '${TLS_FILES.ca}', SOURCE_SSL_VERIFY_SERVER_CERT = 1`
     : 'SOURCE_SSL = 0';
 
 /**
  * The TLS clause for CLONE INSTANCE, which takes its certificate settings from server variables.
  */
-export const cloneTls = (recipient: Endpoint, donor: Endpoint): string =>
-  `REQUIRE ${canEncrypt(recipient, donor) ? 'SSL' : 'NO SSL'}`;
+export const cloneTls = (recipient: Endpoint): string =>
+  `REQUIRE ${hasEncrypted(recipient.host) ? 'SSL' : 'NO SSL'}`;
 
 async function attempt(
   { member, login, via, deadlineMs, graceMs = () => 0, multipleStatements = false }: SessionOptions,

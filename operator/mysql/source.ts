@@ -95,7 +95,7 @@ export async function changeSource(
   await control.replicate(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?,
     SOURCE_USER = ?, SOURCE_PASSWORD = ?, GET_SOURCE_PUBLIC_KEY = 1,
-    ${replicationTls(control.address, source)},
+    ${replicationTls(control.address)},
     ${autoPosition ? '' : 'SOURCE_AUTO_POSITION = 1,'} SOURCE_CONNECT_RETRY = ${RETRY_S},
     SOURCE_RETRY_COUNT = 4294967295, SOURCE_HEARTBEAT_PERIOD = ${HEARTBEAT_S}`,
     '',

@@ -91,7 +91,7 @@ const adapterAt = (port?: number): Databases => ({
 
 async function replicate(port: number): Promise<void> {
   await onReplica('STOP REPLICA');
-  const options = replicationTls(at(replica.port), at(port)).replace(TLS_FILES.ca, tls.ca);
+  const options = replicationTls(at(replica.port)).replace(TLS_FILES.ca, tls.ca);
   await onReplica(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?,
       SOURCE_PASSWORD = ?, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_AUTO_POSITION = 1, ${options}`,
@@ -115,7 +115,7 @@ async function clone(port: number): Promise<void> {
   await onReplica('SET GLOBAL super_read_only = OFF');
   await onReplica('SET GLOBAL clone_valid_donor_list = ?', `${HOST}:${port}`);
   await onReplica(
-    `CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = ? ${cloneTls(at(replica.port), at(port))}`,
+    `CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = ? ${cloneTls(at(replica.port))}`,
     USERS.replication,
     HOST,
     port,

@@ -25,11 +25,11 @@ function open(
   { name, adminPort: port }: TestMember,
   host: string,
   ca: string,
-  { onLost = (): void => undefined, allowPlaintext = false } = {},
+  { onLost = (): void => undefined } = {},
 ): Promise<Session> {
   const login = { user: USERS.supervisor, password: clusters[0]?.passwords.supervisor ?? '' };
   return Session.open(
-    { member: { name, host, port }, ...login, encryption: encryptionBy(ca, { allowPlaintext }) },
+    { member: { name, host, port }, ...login, encryption: encryptionBy(ca) },
     AbortSignal.timeout(5000),
     onLost,
   );
@@ -45,19 +45,9 @@ test('connects with TLS, and rejects a certificate from another CA', LIMIT, asyn
   await assert.rejects(open(secure, 'localhost', makeAuthority().certificate), /certificate/);
 });
 
-test(
-  'allowPlaintext accepts a member without TLS only if its host has never offered TLS',
-  LIMIT,
-  async () => {
-    const allowed = { allowPlaintext: true };
-    const session = await open(plain, '127.0.0.1', authority.certificate, allowed);
-    assert.equal(await cipher(session), '');
-    session.destroy();
-    await assert.rejects(open(plain, '127.0.0.1', authority.certificate), REFUSED);
-    (await open(secure, 'localhost', authority.certificate)).destroy();
-    await assert.rejects(open(plain, 'localhost', authority.certificate, allowed), REFUSED);
-  },
-);
+test('refuses a member without TLS', LIMIT, async () => {
+  await assert.rejects(open(plain, '127.0.0.1', authority.certificate), REFUSED);
+});
 
 test('read and write errors explain that TLS is missing and how to fix it', LIMIT, async (t) => {
   const db = clientOf([`127.0.0.1:${plain.port}`], { ca: authority.certificate, deadlineMs: 500 });

@@ -4,25 +4,23 @@ import { TlsRequired } from '../errors.ts';
 /** TLS settings. Share one object among connections: the driver caches TLS sessions per object. */
 export interface Encryption {
   readonly ssl: Pick<SslOptions, 'ca' | 'verifyIdentity' | 'ecdhCurve'>;
-  /** Accepts a host that offers no TLS, until this process has had a TLS connection to it. */
-  readonly allowPlaintext: boolean;
 }
 
 /** mysql2's error code for a server without TLS. At that point the client has sent nothing. */
 export const NO_TLS = 'HANDSHAKE_NO_SSL_SUPPORT';
 
-/** The transport that this process uses for each host. An entry never changes back from `tls`. */
-const transports = new Map<string, 'tls' | 'plaintext'>();
+/** The hosts to which this process has had a TLS connection. */
+const encryptedHosts = new Set<string>();
 
 /**
  * Builds the TLS settings for connections to the members.
  * @param ca CA certificates (PEM) that verify the members. An empty string disables TLS
  */
-export function encryptionBy(ca: string, { allowPlaintext = false } = {}): Encryption | undefined {
+export function encryptionBy(ca: string): Encryption | undefined {
   if (ca === '') return undefined;
   // Offer P-256 first. MySQL refuses Node's default first curve, which would cost another round
   // trip.
-  return { ssl: { ca, verifyIdentity: true, ecdhCurve: 'P-256:X25519' }, allowPlaintext };
+  return { ssl: { ca, verifyIdentity: true, ecdhCurve: 'P-256:X25519' } };
 }
 
 /**
@@ -52,8 +50,8 @@ export const streamOptions = (peer: TlsPeer | undefined): ConnectionOptions =>
     : { host: peer.name, ...driverOptions(encryptionBy(peer.ca)) };
 
 /**
- * Connects with TLS. The server greeting is not authenticated, so a greeting without TLS causes a
- * fallback to plaintext only if the caller has allowed that.
+ * Connects with TLS. The server greeting is not authenticated, so a greeting without TLS never causes
+ * a fallback to plaintext.
  * @param connect makes one connection attempt
  * @throws TlsRequired, or the error from `connect`
  */
@@ -65,21 +63,13 @@ export async function encrypted<T>(
   if (encryption === undefined) return connect(undefined);
   try {
     const connected = await connect(encryption);
-    transports.set(host, 'tls');
+    encryptedHosts.add(host);
     return connected;
   } catch (cause) {
     if ((cause as { readonly code?: string }).code !== NO_TLS) throw cause;
-    if (!encryption.allowPlaintext || hasEncrypted(host)) throw new TlsRequired(host, { cause });
-    transports.set(host, 'plaintext');
-    return connect(undefined);
+    throw new TlsRequired(host, { cause });
   }
 }
 
 /** Whether this process has had an encrypted connection to a host. */
-export const hasEncrypted = (host: string): boolean => transports.get(host) === 'tls';
-
-/**
- * Whether this process has fallen back to plaintext for a host, and has had no TLS connection to
- * that host since.
- */
-export const hasFallenBack = (host: string): boolean => transports.get(host) === 'plaintext';
+export const hasEncrypted = (host: string): boolean => encryptedHosts.has(host);

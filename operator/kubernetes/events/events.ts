@@ -73,7 +73,7 @@ export class EventQueue {
 }
 
 /** Failures are ignored, because the operator's log has the same information. */
-async function sendEvent(
+export async function sendEvent(
   api: Api,
   path: string,
   { at, code, text, isWarning }: OperatorEvent,

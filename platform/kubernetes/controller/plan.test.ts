@@ -23,6 +23,13 @@ test('an older controller refuses an installation that a newer one has applied',
   assert.equal(planOf({}, applied({}, '1.9.0'), '1.10.0').kind, 'plan');
 });
 
+test('a rolling upgrade is refused while a member of an incompatible release runs', () => {
+  const pods = [{ ...pod('mysql-0'), spec: { containers: [{ name: 'mysql' }] } }];
+  const { reason, message } = planOf({}, { ...applied(), pods });
+  assert.equal(reason, 'UpgradeRefused');
+  assert.match(message, /helm uninstall RELEASE -n shop, npx holdfast uninstall -n shop/);
+});
+
 test('the plan has no cluster-scoped object, and none in the namespace of an application', () => {
   const values = { mysql: { shards: 2 }, databases: { shop: { copyTo: ['store'] } } };
   const namespaces = planOf(values, NOTHING).objects.map(({ metadata }) => metadata.namespace);

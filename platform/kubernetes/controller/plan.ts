@@ -3,6 +3,7 @@ import { forbiddenChanges } from '../../../charts-ts/changes.ts';
 import { recordedSettings, SETTINGS_CONFIG_MAP } from '../../../charts-ts/recorded-settings.ts';
 import { DEFAULTS, type Settings } from '../../../common/config/settings.ts';
 import { ANNOTATIONS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { hasOlderPods, rollingUpgradeRefusal } from '../../../common/upgrades/older-pods.ts';
 import { isStalled, type OperationRecord } from '../../maintenance/record.ts';
 import {
   configMapIn,
@@ -95,6 +96,14 @@ export function plan(spec: Settings, live: Live, version: string): Plan | Obstac
   if (inventory && inventory.version.localeCompare(version, 'en', { numeric: true }) > 0) {
     return refused('Downgrade', [
       `The installation is of holdfast ${inventory.version}, and cannot return to ${version}. Upgrade the chart to ${inventory.version}`,
+    ]);
+  }
+  if (hasOlderPods(live.pods)) {
+    const where = `-n ${live.namespace}`;
+    return refused('UpgradeRefused', [
+      rollingUpgradeRefusal(
+        `run helm uninstall RELEASE ${where}, npx holdfast uninstall ${where}, and helm install with the same values.`,
+      ),
     ]);
   }
   const impossible = [
