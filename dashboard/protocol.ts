@@ -128,7 +128,7 @@ export type Fault = 'kill' | 'freeze' | 'pause' | 'cut' | 'delete';
  * Whether the dashboard can simulate a network partition for this component. On a local stack,
  * partitions additionally require `--links`, which routes traffic through proxies.
  */
-export const canBeCut = (name: string): boolean => /^(mysql|web|operator|clients)/.test(name);
+export const canBeCut = (name: string): boolean => /^(mysql|web|operator)/.test(name);
 
 /** Whether each shard has its own component of this name. All other components are shared. */
 export const isOfShard = (name: string): boolean => /^(mysql|operator|backup)/.test(name);
@@ -203,16 +203,12 @@ export type Mode = 'demo' | 'guarded' | 'read-only';
 export interface Hello {
   readonly kind: 'hello';
   readonly at: number;
-  /**
-   * In a `simulation`, the operator's code runs against simulated members, which are not restarted
-   * automatically.
-   */
-  readonly where: 'machine' | 'kubernetes' | 'simulation';
-  /** Omitted for drills, recordings and simulations. */
+  readonly where: 'machine' | 'kubernetes';
+  /** Omitted for drills and recordings. */
   readonly mode?: Mode;
   /** Whether this viewer has the key. The server sets it. */
   readonly hasKey?: boolean;
-  /** Describes the drill or the simulation. */
+  /** Describes the drill. */
   readonly caption?: string;
 }
 

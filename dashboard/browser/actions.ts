@@ -1,5 +1,4 @@
 import { canBeCut, type Details, type Fault, type Order, type Part } from '../protocol.ts';
-import { lastingFault } from './cards.ts';
 import { all, byId, escaped, fill, sign, write } from './elements.ts';
 import type { Received } from './received.ts';
 
@@ -31,13 +30,12 @@ const BUTTONS: Readonly<Record<Fault, Pick<Button, 'icon' | 'name' | 'how'>>> = 
 function buttonsFor(got: Received, chosen: Part): string {
   const part = chosen.name;
   const { faults = [] } = got.offerFor(part);
-  const lasting = lastingFault(got, chosen);
+  const lasting = chosen.fault;
   if (lasting !== undefined && faults.length > 0)
     return button({ order: 'back', part, icon: 'healing', name: 'Recover it', how: lasting });
   const isPossible = (fault: Fault): boolean =>
     faults.includes(fault === 'pause' ? 'freeze' : fault) &&
     (fault !== 'pause' || (got.whole?.virtualIp !== undefined && part.startsWith('nginx'))) &&
-    (fault !== 'kill' || part !== 'clients') &&
     (fault !== 'cut' ||
       canBeCut(part) ||
       (got.hello?.where === 'kubernetes' && part.startsWith('gateway')));

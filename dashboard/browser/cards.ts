@@ -12,12 +12,6 @@ const ICONS = {
   isolated: 'cut',
 } as const;
 
-/** The fault of a component that lasts until someone recovers it. */
-export const lastingFault = (
-  { isSimulated }: Received,
-  { fault, state }: Part,
-): string | undefined => fault ?? (isSimulated && state === 'stopped' ? state : undefined);
-
 /** Draws each component's card. The style sheet determines the appearance of each level. */
 export function drawCards(got: Received): void {
   for (const card of all('.part')) {

@@ -57,9 +57,8 @@ function flowsOf(got: Received, sample: Sample | null): readonly Flow[] {
   const reads = { kind: 'reads', width: 10, every: 16 * dense } as const;
   const writes = { kind: 'writes', width: 6, every: 26 * dense } as const;
   const kinds = [reads, writes].filter(({ kind }) => (sample?.[kind] ?? 0) > 0);
-  // The simulation has no web processes, so its clients connect to the database directly.
   const edges = ends(entrances(got));
-  const webs = ends(running(got, got.isSimulated ? 'clients' : 'web'));
+  const webs = ends(running(got, 'web'));
   const targets = edges.length + webs.length === 4 ? webs.toReversed() : webs;
   const toWebs = kinds.flatMap((kind) => [
     ...join(['clients'], edges, kind),

@@ -7,7 +7,7 @@ import { drawGateway } from './gateway.ts';
 import { arrangeCards } from './layout.ts';
 import type { Received } from './received.ts';
 import { drawShards } from './shard-tiles.ts';
-import { drawStatus, type Narration } from './status.ts';
+import { drawStatus } from './status.ts';
 import { drawTimeline } from './timeline.ts';
 import type { Sample } from './traffic.ts';
 import { drawVirtualIp } from './virtual-ip.ts';
@@ -22,7 +22,6 @@ interface Frame {
   readonly sample: Sample | null;
   /** When the event stream went silent, or null while it is connected. */
   readonly deafSince: number | null;
-  readonly narration?: Narration | undefined;
 }
 
 function keyCommand({ hello }: Received): string {
@@ -32,7 +31,7 @@ function keyCommand({ hello }: Received): string {
 }
 
 /** Draws one frame of the whole dashboard. */
-export function draw(got: Received, { now, sample, deafSince, narration }: Frame): void {
+export function draw(got: Received, { now, sample, deafSince }: Frame): void {
   const { classList, dataset } = document.body;
   const { mode = '', hasKey = false, caption = '' } = got.hello ?? {};
   if (dataset['mode'] !== mode) dataset['mode'] = mode;
@@ -43,7 +42,7 @@ export function draw(got: Received, { now, sample, deafSince, narration }: Frame
   classList.toggle('no-state', deafSince !== null || got.parts.length === 0);
   write('caption', caption);
   write('key-command', mode === '' ? 'the drill or the replay' : keyCommand(got));
-  drawStatus(got, deafSince, narration);
+  drawStatus(got, deafSince);
   drawClients(got, now, sample);
   drawShards(got);
   arrangeCards(got);

@@ -92,15 +92,11 @@ export class Received {
     return (this.gateway?.processes ?? []).reduce((sum, one) => sum + one.connections, 0);
   }
 
-  get isSimulated(): boolean {
-    return this.hello?.where === 'simulation';
-  }
-
   /** The stack has no HTTP service, and so the dashboard has no test clients. */
   get isDatabaseOnly(): boolean {
     const { parts = [] } = this.whole ?? {};
     const hasService = parts.some(({ name }) => /^(nginx|web)/.test(name));
-    return !this.isSimulated && parts.length > 0 && !hasService;
+    return parts.length > 0 && !hasService;
   }
 
   /** The test clients have not run, so there are no figures about requests to the API. */

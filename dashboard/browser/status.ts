@@ -1,19 +1,9 @@
 import type { Change, Headline, LogEntry, Note } from '../protocol.ts';
 import { clock } from '../words.ts';
-import { lastingFault } from './cards.ts';
 import { byId, escaped, fill, sign, write } from './elements.ts';
 import type { Received } from './received.ts';
 
 /* Draws the texts of `holdfast status` and `holdfast events`. */
-
-/** A text that the demo website shows instead of the headline. */
-export interface Narration {
-  readonly title: string;
-  readonly text: string;
-  /** A highlighted label before the text. */
-  readonly mark?: string;
-  readonly button?: { readonly text: string; readonly do: string };
-}
 
 const WAITING: Headline = { level: 'unknown', state: 'reading the status' };
 
@@ -26,14 +16,14 @@ const deaf = (since: number): Headline => ({
 const capitalized = (text: string): string => `${text.slice(0, 1).toUpperCase()}${text.slice(1)}`;
 
 /** @param deafSince when the event stream went silent (Unix ms), or null while it is connected */
-export function drawStatus(got: Received, deafSince: number | null, narration?: Narration): void {
+export function drawStatus(got: Received, deafSince: number | null): void {
   const lost = deafSince === null ? undefined : deaf(deafSince);
   const { level } = lost ?? got.whole?.headline ?? WAITING;
   byId('verdict').dataset['level'] = level;
   fill(byId('level'), `${sign(level === 'healthy' ? 'yes' : 'open')}${capitalized(level)}`);
   if (document.title !== `holdfast: ${level}`) document.title = `holdfast: ${level}`;
-  drawHeadline(got, lost ?? got.own?.headline ?? WAITING, narration);
-  drawButton(got, narration);
+  drawHeadline(got, lost ?? got.own?.headline ?? WAITING);
+  drawButton(got);
   const notes = lost === undefined ? (got.own?.notes ?? []) : [];
   fill(byId('facts'), itemsOf(notes.filter((one) => typeof one === 'string')));
   fill(byId('warnings'), itemsOf(notes.filter((one) => typeof one !== 'string')));
@@ -41,25 +31,23 @@ export function drawStatus(got: Received, deafSince: number | null, narration?: 
   fill(byId('log'), got.log.map(entryHtml).toReversed().join(''));
 }
 
-function drawHeadline(got: Received, headline: Headline, narration?: Narration): void {
+function drawHeadline(got: Received, headline: Headline): void {
   const { state, cluster, since, detail = '' } = headline;
   const shard = got.selected === 0 ? '' : `Shard ${got.selected}: `;
   const title = `${shard}<span id="state">${escaped(state)}</span> <small id="cluster">${escaped(cluster ?? '')}</small>`;
-  fill(byId('headline'), narration === undefined ? title : escaped(narration.title));
-  const mark = narration?.mark === undefined ? '' : `<mark>${narration.mark}</mark> `;
+  fill(byId('headline'), title);
   const when = since === undefined ? '' : `Since ${clock(since)}${detail === '' ? '' : ': '}`;
-  fill(byId('explanation-text'), `${mark}${escaped(narration?.text ?? `${when}${detail}`)}`);
+  write('explanation-text', `${when}${detail}`);
 }
 
 /** Offers to end the first fault that will not end by itself. */
-function drawButton(got: Received, narration?: Narration): void {
-  const struck = got.parts.find((part) => lastingFault(got, part) !== undefined);
+function drawButton(got: Received): void {
+  const struck = got.parts.find(({ fault }) => fault !== undefined);
   const recovery =
     struck === undefined || !got.mayAct
       ? ''
       : `<button data-do="back" data-part="${struck.name}">Recover ${struck.name}</button>`;
-  const { button } = narration ?? {};
-  fill(byId('help'), button ? `<button data-do="${button.do}">${button.text}</button>` : recovery);
+  fill(byId('help'), recovery);
 }
 
 const itemsOf = (notes: readonly Note[]): string =>

@@ -38,12 +38,11 @@ function railsOf({ shards }: Received): Column['rails'] {
 }
 
 /**
- * Adds a timeline column. The demo website can go back in time, so later columns are dropped first.
+ * Adds a timeline column.
  * @param sample the test clients' traffic, or null if it is unknown
  * @param isCurrent false while the event stream is silent
  */
-export function record(got: Received, at: number, sample: Sample | null, isCurrent = true): void {
-  while ((columns.at(-1)?.at ?? 0) > at) columns.pop();
+export function record(got: Received, at: number, sample: Sample | null, isCurrent: boolean): void {
   const { verdict, load, gateway, connections, isDatabaseOnly } = got;
   columns.push({
     ...(sample ?? NONE),

@@ -7,9 +7,6 @@ import type { Received } from './received.ts';
  * buttons.
  */
 export function drawVirtualIp(got: Received): void {
-  // The demo website (`website/`) reuses this code without nginx cards, so there is nothing to
-  // draw.
-  if (document.getElementById('edges') === null) return;
   const { virtualIp } = got.whole ?? {};
   write('edges-how', virtualIp === undefined ? 'redundant proxies' : 'one virtual IP');
   for (const card of all('#edges .part')) {

@@ -29,7 +29,7 @@ test('a Deployment gets one dashboard card per desired replica, even if pods are
   assert.equal(namesIn(slots.update([pod('a', 'node1')], 1)), 'a');
 });
 
-const podOf = (name: string, ...containers: string[]) =>
+const podOf = (name: string) =>
   ({
     metadata: {
       name,
@@ -37,9 +37,7 @@ const podOf = (name: string, ...containers: string[]) =>
       labels: { 'app.kubernetes.io/component': name.split('-')[0] ?? '' },
     },
     spec: {},
-    status: {
-      containerStatuses: containers.map((one) => ({ name: one, ready: true, restartCount: 0 })),
-    },
+    status: {},
   }) as unknown as Pod;
 const workloads = (counts: Record<string, number>): WorkloadObject[] =>
   Object.entries(counts).map(([name, replicas]) => ({
@@ -70,14 +68,6 @@ test('the gateway gets one dashboard card per StatefulSet replica, and none when
     'gateway-1: gateway-1',
   ]);
   assert.deepEqual(cacheOf([], { gateway: 0 }), []);
-});
-
-test('shows a Sentinel for a Redis pod only if the pod has a Sentinel sidecar, as in holdfast 0.2.0', () => {
-  assert.deepEqual(cacheOf([podOf('redis-0', 'redis', 'sentinel')], { redis: 1 }), [
-    'redis-0: redis-0',
-    'sentinel-0: redis-0',
-  ]);
-  assert.deepEqual(cacheOf([podOf('redis-0', 'redis')], { redis: 1 }), ['redis-0: redis-0']);
 });
 
 test("the dashboard's virtual IP status shows names such as nginx-1 instead of pod names", () => {

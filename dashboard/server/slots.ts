@@ -75,18 +75,11 @@ export class PodSlots {
         pod: own.get(index),
       }));
     };
-    // In holdfast 0.2.0 and earlier, Sentinel is a sidecar, so look for it in the Redis pods too.
-    const hasSidecars = pods.some(
-      (pod) =>
-        componentOf(pod) === WORKLOADS.redis &&
-        containerOf({ name: '', server: 'sentinel', pod }) !== undefined,
-    );
-    const isSidecar = hasSidecars && wanted('sentinel') === undefined;
     return [
       ...slotted('edge', (index) => `nginx-${index}`),
       ...slotted('web', (index) => `web-${index}`),
       ...numbered('redis', WORKLOADS.redis),
-      ...numbered('sentinel', isSidecar ? WORKLOADS.redis : 'sentinel'),
+      ...numbered('sentinel', WORKLOADS.sentinel),
       ...numbered('mysql', WORKLOADS.mysql),
       ...numbered('gateway', WORKLOADS.gateway),
       ...slotted('operator', (index) => (index === 0 ? 'operator' : `operator-${index}`)),
