@@ -136,7 +136,10 @@ function reworded(error: unknown): never {
 
 async function globalsOf(root: Root): Promise<ExportRequest['globals']> {
   const pairs = UNREPLICATED_VARIABLES.map((name) => `'${name}', @@global.${name}`);
-  return (await root<ExportRequest['globals']>(`SELECT JSON_OBJECT(${pairs.join()})`))[0];
+  const [globals = {}] = await root<ExportRequest['globals']>(
+    `SELECT JSON_OBJECT(${pairs.join()})`,
+  );
+  return globals;
 }
 
 async function namesIn(root: Root, database: string): Promise<readonly string[]> {

@@ -10,12 +10,6 @@ export const SECRET_KEYS = [
   'cookie',
 ] as const;
 
-/**
- * Secrets that installations of release 0.1.0 lack. They can safely be generated during an upgrade,
- * because no stored data depends on them.
- */
-export const ADDED_LATER: readonly string[] = ['redis_service'];
-
 const BYTES = 24;
 
 /** A new secret. It has only letters, digits, `-` and `_`, which need no quoting anywhere. */

@@ -37,7 +37,6 @@ const SETTINGS = {
   uploadSeconds: {
     variable: 'BACKUP_UPLOAD_SECONDS',
     parse: integer({ min: 1, max: 3600 }),
-    fallback: 5,
     meaning: 'interval between binary log uploads, in seconds',
   },
   cloneMiBPerSecond: {

@@ -4,7 +4,13 @@ import { backupMetrics } from './metrics.ts';
 
 test('omits each backup age metric until the event that it measures has happened', async (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: Date.UTC(2026, 11, 25, 8, 1) });
-  const status = { provenAt: null, restorableUntil: null, problem: null };
+  const status = {
+    provenAt: null,
+    restorableUntil: null,
+    uploadedAt: null,
+    problem: null,
+    volumes: [],
+  };
   const registry = backupMetrics(() => status);
   const samples = async () => (await registry.metrics()).match(/^holdfast.*/gm);
   assert.deepEqual(await samples(), ['holdfast_backup_failing 0']);

@@ -43,7 +43,7 @@ export function backupMetrics(
     'holdfast_backup_last_upload_age_seconds',
     'Seconds since binary logs were last uploaded, or there was nothing new to upload. Counts ' +
       'from the start of the process until the first upload',
-    () => ageSeconds(status().uploadedAt ?? null),
+    () => ageSeconds(status().uploadedAt),
   );
   gauge('holdfast_backup_failing', '1 while backups are failing, otherwise 0', () =>
     status().problem === null ? 0 : 1,
@@ -56,7 +56,7 @@ export function backupMetrics(
       registers: [],
       collect(): void {
         this.reset();
-        for (const volume of status().volumes ?? []) this.labels(volume.name).set(read(volume));
+        for (const volume of status().volumes) this.labels(volume.name).set(read(volume));
       },
     });
     registry.registerMetric(metric);

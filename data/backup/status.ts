@@ -27,23 +27,19 @@ export interface BackupView {
   /** The start of the latest period that is available for point-in-time recovery. */
   readonly restorableFrom: string | null;
   readonly restorableUntil: string | null;
-  /**
-   * Periods that cannot be restored, oldest first. `to` is null until a new full backup is verified.
-   * Absent in the status of releases up to 0.3.0.
-   */
-  readonly gaps?: readonly { readonly from: string; readonly to: string | null }[];
+  /** Periods that cannot be restored, oldest first. `to` is null until a new full backup is verified. */
+  readonly gaps: readonly { readonly from: string; readonly to: string | null }[];
   /**
    * When binlogs were last uploaded, or an upload was skipped because nothing was new. Before the
-   * first upload, this is the start time of the process. Absent in releases before 0.3.
+   * first upload, this is the start time of the process.
    */
-  readonly uploadedAt?: string;
+  readonly uploadedAt: string;
   /** The current step of a full backup, or of the prune and check that follow it. */
   readonly work: string | null;
-  /** False while no MySQL member responds to the backup process. Absent in releases up to 0.4.0. */
-  readonly reachesMysql?: boolean;
-  /** Absent in releases up to 0.5.0. */
-  readonly volumes?: readonly VolumeView[];
-  /** Says that the installation is a copy, and how to declare a move. Absent up to 0.6.0. */
+  /** False while no MySQL member responds to the backup process. */
+  readonly reachesMysql: boolean;
+  readonly volumes: readonly VolumeView[];
+  /** Says that the installation is a copy, and how to declare a move. The previous release omits it. */
   readonly origin?: string | null;
   /** The current failures and their remedies, or null if backups are healthy. */
   readonly problem: string | null;

@@ -132,7 +132,7 @@ test("--database renames a dump's single database, and is rejected for a dump of
   await assert.rejects(planOf(TABLE, 'holdfast_operator'), /system database/);
 });
 
-test("skips a dump's statements on system tables, including the table holdfast.epoch of release 0.1.0", async () => {
+test("skips a dump's statements on system tables, including a table holdfast.epoch", async () => {
   const plan = await planOf(`${TABLE} DROP TABLE IF EXISTS epoch, mysql.user;
     INSERT INTO epoch VALUES (1); REPLACE \`holdfast_operator\`.\`epoch\` VALUES (1);`);
   assert.deepEqual(contents(plan), ['holdfast', 't']);

@@ -14,8 +14,6 @@ export const GATEWAY_TIMEOUT_MS = 5000;
 /** On Kubernetes, a command for the operator starts a process, which is slow on a busy node. */
 const OPERATOR_TIMEOUT_MS = 20_000;
 
-const OLDER = 'runs an older release; finish the upgrade';
-
 export interface GatewaySource {
   readonly name: string;
   /** Requests the gateway's list of sessions. */
@@ -42,7 +40,6 @@ async function readGateway({ name, request }: GatewaySource): Promise<GatewayRep
     );
   }
   const { status, body } = response;
-  if (status === 404) return missing(OLDER);
   if (status === 401) return missing('refused the token; if passwords are being changed, retry');
   if (status !== 200) return missing(`responded with HTTP ${status}; see its log`);
   try {
@@ -67,7 +64,7 @@ async function readShard(
     );
   } catch (error) {
     const [reason = ''] = (error as Error).message.split(/\n|\. /);
-    const problem = reason === 'Unknown path' ? OLDER : `did not respond: ${reason}`;
+    const problem = `did not respond: ${reason}`;
     return [{ kind: 'operator', name: 'operator', shard, problem }];
   }
 }

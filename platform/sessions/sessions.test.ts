@@ -67,11 +67,11 @@ test('names each gateway and operator that is missing from the list', async () =
   });
   assert.equal(view.sessions.length, 1);
   assert.deepEqual(linesOf(view).slice(2, 7), [
-    'Warning: gateway-1 runs an older release; finish the upgrade. Its sessions are missing.',
+    'Warning: gateway-1 responded with HTTP 404; see its log. Its sessions are missing.',
     'Warning: gateway-2 sent an incomplete response; retry. Its sessions are missing.',
     'Warning: gateway-3 did not respond: it closed the connection. Its sessions are missing.',
     'Warning: mysql-2 of shard 0 did not respond: ECONNREFUSED. Lock waits may be missing.',
-    'Warning: operator of shard 1 runs an older release; finish the upgrade. Lock waits may be missing.',
+    'Warning: operator of shard 1 did not respond: Unknown path. Lock waits may be missing.',
   ]);
 });
 

@@ -77,7 +77,7 @@ The *sessions* are those on the gateways' write port, for the shard that failed 
 | \`aborted\` | The session stayed open, and its transaction ended with error 1213. |
 | \`closed\` | The gateway closed the connection, because the session [could not continue](gateway.md). |
 | \`pending\` ("not moved yet") | Idle sessions move gradually. The operator updates the counts for up to ten minutes, unless it restarts. |
-| \`incomplete\` | The gateways whose sessions may be missing, and why: one did not respond, has restarted, or runs a release up to 0.4.0. |
+| \`incomplete\` | The gateways whose sessions may be missing, and why: one did not respond, or has restarted. |
 
 A session counts once, even if it is idle through several failovers. A client that disconnects before its session has moved is not counted.
 

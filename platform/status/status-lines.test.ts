@@ -124,6 +124,8 @@ test('with backups enabled, the status shows the restorable period and the age o
     events: [],
     restorableFrom: '2025-12-25T08:00:00.000Z',
     restorableUntil: '2026-01-01T10:01:01.000Z',
+    gaps: [],
+    reachesMysql: true,
     work: null,
     problem: null,
   };

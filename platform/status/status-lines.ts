@@ -166,7 +166,7 @@ function backupLines({ backup }: StatusView): readonly Note[] {
       : `last full backup verified ${ago(provenAt)}; ` +
         `point-in-time recovery from ${from.replace('.000Z', 'Z')} to ${ago(until)}`;
   const text = `backup: ${range}${work === null ? '' : `; ${work}`}`;
-  const gaps = (backup.gaps ?? []).map(
+  const gaps = backup.gaps.map(
     (gap) => `backup: cannot restore between ${gap.from} and ${gap.to ?? 'the next full backup'}`,
   );
   const warnings = backupWarningsOf(backup).map(({ cause, remedy }) =>

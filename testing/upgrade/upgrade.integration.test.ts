@@ -121,7 +121,7 @@ slowTest(
       'mysql-0: res',
     ]) {
       await killAt(step);
-      // Delete the operation record, to simulate an upgrade that release 0.3.0 left unfinished.
+      // Delete the operation record, for common/upgrades/maintenance-record.ts.
       if (step === 'mysql-0: res') rmSync(pathsIn(own.dataDir).operation);
       // That step is logged before it runs. Until it has, the stack finds MySQL 8.4 only on PATH.
       const started = step === 'upgrade: rec' ? startOld(own, t.signal) : own.start(t.signal);

@@ -41,6 +41,7 @@ import {
   gtidsOf,
   lastCommitOf,
   mapFiles,
+  parseCatalog,
 } from '../repository/catalog.ts';
 import { withCopies } from '../repository/expiry.ts';
 import type { ReplaySettings } from '../restore/replay-settings.ts';
@@ -92,8 +93,8 @@ export class Archive {
   #isBehind = false;
   /**
    * The transactions that were already in the catalog when the archive was opened. They are exempt
-   * from the rule that a transaction must come from a replica, because releases up to 0.3.0 had no
-   * such rule.
+   * from the rule that a transaction must come from a replica, because an archive can be older than
+   * that rule (see common/upgrades/backup-catalog.ts).
    */
   readonly #inherited: GtidSet;
   /**
@@ -107,7 +108,7 @@ export class Archive {
     this.directory = directory;
     this.#catalog = catalog;
     this.#streams = Math.max(
-      catalog.settingsChanges?.at(-1)?.stream ?? 0,
+      catalog.settingsChanges.at(-1)?.stream ?? 0,
       ...this.#names.map((name) => Number.parseInt(name, 10)),
       Number.parseInt(filesOf(catalog).at(-1)?.name ?? '0', 10),
     );
@@ -159,7 +160,7 @@ export class Archive {
 
   /** Reads the catalog of the archive in a directory. */
   static read(directory: string): Catalog {
-    return JSON.parse(readFileSync(join(directory, CATALOG), 'utf8')) as Catalog;
+    return parseCatalog(readFileSync(join(directory, CATALOG), 'utf8'));
   }
 
   /**
@@ -171,7 +172,8 @@ export class Archive {
     if (Archive.isIn(directory))
       return new Archive(directory, { ...Archive.read(directory), mysql });
     const known = { format: 1, cluster: newCluster(), mysql, epoch: 0, undone: '' } as const;
-    return new Archive(directory, { ...known, sections: [], copies: [] });
+    const history = { settingsChanges: [], installation: [], predecessors: [] };
+    return new Archive(directory, { ...known, ...history, sections: [], copies: [] });
   }
 
   get catalog(): Catalog {
@@ -249,13 +251,13 @@ export class Archive {
 
   /** Whether these are the most recently recorded settings. */
   hasSettings(settings: ReplaySettings): boolean {
-    return isDeepStrictEqual(settings, this.#catalog.settingsChanges?.at(-1)?.settings);
+    return isDeepStrictEqual(settings, this.#catalog.settingsChanges.at(-1)?.settings);
   }
 
   /** Records the settings of the member that will send the next binlog stream. */
   noteSettings(settings: ReplaySettings): void {
     if (this.hasSettings(settings)) return;
-    const { settingsChanges = [] } = this.#catalog;
+    const { settingsChanges } = this.#catalog;
     const change = { stream: this.#streams + 1, settings };
     this.#catalog = { ...this.#catalog, settingsChanges: [...settingsChanges, change] };
     // Save now, because the stream's files would outlast a crash of this process.

@@ -109,7 +109,7 @@ async function restored(
  * times before and after the gap succeed.
  */
 async function assertGap(stack: TestStack, after: string, signal: AbortSignal): Promise<void> {
-  const { restorableUntil, gaps = [], problem } = await restorableNow(stack);
+  const { restorableUntil, gaps, problem } = await restorableNow(stack);
   assert.equal(await restored(stack, restorableUntil ?? '', signal), after);
   assert.deepEqual([gaps.length, problem], [1, null]);
   const { from } = gaps[0] ?? assert.fail();

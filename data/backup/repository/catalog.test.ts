@@ -41,6 +41,9 @@ const copy = (snapshot: string, last: number, hour: number): Copy => ({
 /** Two full backups, with a gap in the binlogs from 04:00 to 06:00 (transactions 301 to 400). */
 const CATALOG: Catalog = {
   format: 1,
+  settingsChanges: [],
+  installation: [],
+  predecessors: [],
   cluster: 'c',
   mysql: '9.7.4',
   epoch: 3,

@@ -8,6 +8,7 @@ import {
   parseUnion,
 } from '../../../common/gtid/set.ts';
 import { UsageError } from '../../../common/terminal/command.ts';
+import { type StoredCatalog, upgradeCatalog } from '../../../common/upgrades/backup-catalog.ts';
 import type { ReplaySettings } from '../restore/replay-settings.ts';
 
 /*
@@ -59,7 +60,7 @@ export interface Copy {
    */
   readonly variant?: string;
   readonly bytes: number;
-  /** The settings of the cloned member. Absent in the backups of earlier releases. */
+  /** The settings of the cloned member, if they were recorded. */
   readonly settings?: ReplaySettings;
   /**
    * Set until the binlogs up to `takenAt` are uploaded. The cloned replica may have lagged, so the
@@ -117,27 +118,30 @@ export interface Catalog {
   /** Both `sections` and `copies` are sorted oldest first. */
   readonly sections: readonly Section[];
   readonly copies: readonly Copy[];
-  /** Sorted oldest first. Absent in the catalogs of earlier releases. */
-  readonly settingsChanges?: readonly SettingsChange[];
-  /** holdfast's own settings, oldest first. Absent in the catalogs of earlier releases. */
-  readonly installation?: readonly SettingsRecord[];
+  /** Sorted oldest first. */
+  readonly settingsChanges: readonly SettingsChange[];
+  /** holdfast's own settings, oldest first. */
+  readonly installation: readonly SettingsRecord[];
   /** Set while this cluster counts as a copy. */
   readonly origin?: Origin | undefined;
-  readonly predecessors?: readonly Predecessor[];
+  readonly predecessors: readonly Predecessor[];
 }
+
+export const parseCatalog = (json: string): Catalog =>
+  upgradeCatalog(JSON.parse(json) as StoredCatalog<Catalog>);
 
 /** Returns the settings with which to replay a binlog, if they were recorded. */
 export const settingsOf = (
   { settingsChanges }: Catalog,
   name: string,
 ): ReplaySettings | undefined =>
-  settingsChanges?.findLast(({ stream }) => stream <= Number.parseInt(name, 10))?.settings;
+  settingsChanges.findLast(({ stream }) => stream <= Number.parseInt(name, 10))?.settings;
 
 /** Drops the changes of settings that were superseded before the oldest binlog. */
 export function withoutUnusedSettings(catalog: Catalog): Catalog {
   const { sections, settingsChanges: changes } = catalog;
   const [oldest] = sections.flatMap(({ files }) => files);
-  if (changes === undefined || oldest === undefined) return catalog;
+  if (oldest === undefined) return catalog;
   const first = changes.findLastIndex(({ stream }) => stream <= Number.parseInt(oldest.name, 10));
   return { ...catalog, settingsChanges: changes.slice(Math.max(0, first)) };
 }

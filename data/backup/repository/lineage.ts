@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeJson } from '../../../common/system/write-json.ts';
+import { upgradePlace } from '../../../common/upgrades/backup-lineage.ts';
 import { isAt, type Place, placeOf } from './place.ts';
 import type { Snapshot } from './repository.ts';
 
@@ -17,11 +18,14 @@ const TAG = /^upload-(\w+)-(\d+)$/;
 const WRITERS_KEPT = 100;
 
 interface State {
-  /** Where the directory was when it last uploaded. Release 0.6.0 wrote a string. */
-  readonly place: Place | string;
+  /** Where the directory was when it last uploaded. */
+  readonly place: Place;
   /** The number of uploads that each backup process has begun, by its random name. */
   readonly uploads: Readonly<Record<string, number>>;
-  /** The time of the last upload by a release without tags (Unix ms). Absent until it is known. */
+  /**
+   * The time of the last upload without a tag (Unix ms). Absent until it is known. See
+   * common/upgrades/backup-lineage.ts.
+   */
   readonly untaggedUntil?: number;
   /** The cluster IDs that this directory has left to another installation. */
   readonly former?: readonly string[];
@@ -39,9 +43,10 @@ export class Lineage {
   constructor(directory: string) {
     this.#path = join(directory, FILE);
     this.#directory = directory;
-    this.#state = existsSync(this.#path)
+    const stored = existsSync(this.#path)
       ? (JSON.parse(readFileSync(this.#path, 'utf8')) as State)
       : { place: placeOf(directory), uploads: {} };
+    this.#state = { ...stored, place: upgradePlace(stored.place, directory, placeOf) };
   }
 
   /** Whether the directory has been copied or moved. */

@@ -193,16 +193,20 @@ slowTest('a repository that was copied along is continued, but no other one', LI
   assert.deepEqual([forks, misconfigured.archive.catalog.origin?.cluster], [['staging'], cluster]);
 });
 
-slowTest('the place that 0.6.0 recorded survives a reboot, but not a copy', LIMIT, async (t) => {
-  const { root, forks, start, copy, epochs } = await setUp(t);
-  const path = join(root, 'production/lineage.json');
-  const place = `earlier-boot,1,${statSync(join(root, 'production')).ino}`;
-  writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), place }));
-  copy('staging');
-  await start('staging').upload(66);
-  await start('production').upload(2);
-  assert.deepEqual([forks, await epochs()], [['staging'], [2, 66]]);
-});
+slowTest(
+  'a place that is stored as a string survives a reboot, but not a copy',
+  LIMIT,
+  async (t) => {
+    const { root, forks, start, copy, epochs } = await setUp(t);
+    const path = join(root, 'production/lineage.json');
+    const place = `earlier-boot,1,${statSync(join(root, 'production')).ino}`;
+    writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), place }));
+    copy('staging');
+    await start('staging').upload(66);
+    await start('production').upload(2);
+    assert.deepEqual([forks, await epochs()], [['staging'], [2, 66]]);
+  },
+);
 
 slowTest('a restart after an unconfirmed upload is no fork', LIMIT, async (t) => {
   const { root, forks, start, production, epochs } = await setUp(t);

@@ -122,7 +122,7 @@ export class Ownership {
    */
   async expiredSnapshots(uploaded: Catalog): Promise<readonly string[]> {
     const { archive, repository } = this.#options;
-    const { origin, predecessors = [] } = archive.catalog;
+    const { origin, predecessors } = archive.catalog;
     if (origin === undefined && predecessors.length === 0) return [];
     const all = await repository.archived();
     archive.note({ origin: originOf(archive.catalog, all) });

@@ -10,6 +10,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { upgradePlace } from '../../../common/upgrades/backup-lineage.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { isAt, placeOf, travelsWith } from './place.ts';
 
@@ -82,13 +83,14 @@ test('a directory keeps its place behind a link, but not when it is moved or rep
   const root = tree({ 'data/file': '' });
   const [data, link, moved] = [join(root, 'data'), join(root, 'link'), join(root, 'moved')];
   const place = placeOf(data);
-  const old = `another-boot,1,${statSync(data).ino}`;
+  const text = `another-boot,1,${statSync(data).ino}`;
+  const isAtOld = (path: string): boolean => isAt(upgradePlace(text, path, placeOf), path);
   symlinkSync('data', link);
   rmSync(join(data, 'file'));
-  assert.deepEqual([isAt(place, link), isAt(old, link)], [true, true]);
+  assert.deepEqual([isAt(place, link), isAtOld(link)], [true, true]);
   renameSync(data, moved);
   cpSync(moved, data, { recursive: true, preserveTimestamps: true });
-  assert.deepEqual([isAt(place, moved), isAt(place, data), isAt(old, data)], [false, false, false]);
+  assert.deepEqual([isAt(place, moved), isAt(place, data), isAtOld(data)], [false, false, false]);
 });
 
 test('a repository travels only with the data directory or the volume that contains it', () => {

@@ -82,13 +82,8 @@ export const placeOf = (directory: string, root = '/'): Place =>
 /** The namespace of this process's pod, if it has one. */
 export const podNamespace = (): string | undefined => placeOfPod('/')?.facts['namespace'];
 
-/**
- * Whether a directory is still where it was recorded.
- * @param recorded release 0.6.0 recorded `BOOT_ID,DEVICE,INODE`, of which only the inode survives a restart
- */
-export function isAt(recorded: Place | string, directory: string, root = '/'): boolean {
-  if (typeof recorded === 'string')
-    return recorded.endsWith(`,${statSync(directory, { bigint: true }).ino}`);
+/** Whether a directory is still where it was recorded. */
+export function isAt(recorded: Place, directory: string, root = '/'): boolean {
   const { facts, marks } = placeOf(directory, root);
   const [kind = '', values = []] = Object.entries(marks).find(([one]) => recorded.marks[one]) ?? [];
   return (

@@ -3,7 +3,7 @@ import { isAbsolute, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Output } from '../../../common/system/run.ts';
 import { Archive, binlogPath, UPLOADED } from '../binlogs/archive.ts';
-import { type Catalog, filesOf, snapshotsOf } from './catalog.ts';
+import { type Catalog, filesOf, snapshotsOf, parseCatalog } from './catalog.ts';
 import { FullVolumeGuard } from './full-volume-guard.ts';
 import { DamagedError, LockedError, MissingError, unreadable } from './restic-errors.ts';
 import { type RepositoryOptions, type ResticOptions, runRestic } from './restic.ts';
@@ -192,7 +192,7 @@ export class Repository {
     const all = await Promise.all(
       latest.values().map(async ({ id }) => {
         const text = await this.read(id, 'archive.json');
-        return { snapshot: id, catalog: JSON.parse(text) as Catalog };
+        return { snapshot: id, catalog: parseCatalog(text) };
       }),
     );
     // restic skips unreadable snapshots with only a warning. If there is such a warning and no full

@@ -8,7 +8,7 @@ import type { Archived } from './repository.ts';
 
 /** The clusters whose backups are this one's. A predecessor that has uploaded again no longer counts. */
 export const predecessorsOf = (
-  { predecessors = [] }: Catalog,
+  { predecessors }: Catalog,
   all: readonly Archived[],
 ): readonly Archived[] =>
   all.filter(({ snapshot }) => predecessors.some((one) => one.snapshot === snapshot));
@@ -22,7 +22,7 @@ export function withoutMoved(some: readonly Archived[]): readonly Archived[] {
 /** Returns what a cluster is a copy of, unless no other cluster is left to confuse it with. */
 export function originOf(catalog: Catalog, all: readonly Archived[]): Origin | undefined {
   const others = all.filter((one) => one.catalog.cluster !== catalog.cluster);
-  const returned = catalog.predecessors?.find(({ origin, snapshot }) =>
+  const returned = catalog.predecessors.find(({ origin, snapshot }) =>
     others.some((one) => one.catalog.cluster === origin.cluster && one.snapshot !== snapshot),
   );
   return others.length === 0 ? undefined : (returned?.origin ?? catalog.origin);
@@ -51,13 +51,13 @@ export function afterMove(
   origin: Origin,
   original: Archived | undefined,
 ): Pick<Catalog, 'origin' | 'predecessors'> {
-  const kept = (catalog.predecessors ?? []).filter((one) => one.origin.cluster !== origin.cluster);
+  const kept = catalog.predecessors.filter((one) => one.origin.cluster !== origin.cluster);
   if (original === undefined) return { origin: undefined, predecessors: kept };
   const { snapshot, catalog: earlier } = original;
   const adopted = { origin, adoptedAt: Date.now(), snapshot };
   return {
     origin: earlier.origin,
-    predecessors: [...kept, adopted, ...(earlier.predecessors ?? [])],
+    predecessors: [...kept, adopted, ...earlier.predecessors],
   };
 }
 
@@ -67,7 +67,7 @@ export function afterMove(
  * @param uploaded the successor's catalog that a restore would find
  */
 export function expiredOf(uploaded: Catalog, all: readonly Archived[]): readonly Archived[] {
-  const { predecessors = [] } = uploaded;
+  const { predecessors } = uploaded;
   const expired = predecessors.filter(({ adoptedAt }) => isBeyondRetention(adoptedAt, uploaded));
   return predecessorsOf({ ...uploaded, predecessors: expired }, all);
 }

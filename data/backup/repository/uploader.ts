@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { upgradeCatalog } from '../../../common/upgrades/backup-catalog.ts';
 import { type Archive, UPLOADED } from '../binlogs/archive.ts';
 import { readChanged, withRecord } from '../restore/installation-settings.ts';
 import { type Catalog, snapshotsOf } from './catalog.ts';
@@ -371,7 +372,7 @@ function lastUploaded({ archive, repository, directory }: UploaderOptions): Cata
       readFileSync(join(directory, RECEIPT), 'utf8'),
     ) as Receipt;
     if (location === repository.location && catalog.cluster === archive.catalog.cluster)
-      return catalog;
+      return upgradeCatalog<Catalog>(catalog);
   } catch {
     // The local record of the last upload is missing or unreadable. Report nothing as restorable
     // until the next upload.
@@ -385,6 +386,6 @@ const revisionOf = ({ sections, copies, undone, installation, predecessors }: Ca
     sections.map(({ files }) => files.map(({ name, bytes, to }) => [name, bytes, to])),
     copies.map(({ snapshot }) => snapshot),
     undone,
-    installation?.at(-1)?.at,
+    installation.at(-1)?.at,
     predecessors,
   ]);

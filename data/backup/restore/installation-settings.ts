@@ -30,7 +30,7 @@ export function readChanged(file: string | undefined): Changed | undefined {
 
 /** Adds the current settings if they are new, and drops the records that no backup needs. */
 export function withRecord(
-  { installation = [], copies }: Catalog,
+  { installation, copies }: Catalog,
   values: Changed | undefined,
   at: number,
 ): readonly SettingsRecord[] {
@@ -41,9 +41,9 @@ export function withRecord(
   return [...installation.slice(Math.max(first, 0)), { at, values }];
 }
 
-/** Returns the settings at a time (Unix ms). Undefined for the backups of releases up to 0.5.0. */
+/** Returns the settings at a time (Unix ms), if any were recorded. */
 export const settingsAt = ({ installation }: Catalog, at: number): Changed | undefined =>
-  (installation?.findLast((record) => record.at <= at) ?? installation?.[0])?.values;
+  (installation.findLast((record) => record.at <= at) ?? installation[0])?.values;
 
 /** Returns the MySQL option that a setting's path names, or '' if it names none. */
 export const optionOf = (path: string): string =>

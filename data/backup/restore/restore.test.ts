@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { upgradeCatalog } from '../../../common/upgrades/backup-catalog.ts';
 import type { Catalog, Target } from '../repository/catalog.ts';
 import type { Repository } from '../repository/repository.ts';
 import { findRestore } from './restore.ts';
@@ -7,15 +8,16 @@ import { findRestore } from './restore.ts';
 const DAY = 24 * 3600 * 1000;
 const copy = { snapshot: '', provenAt: 0, executed: '', bytes: 1 };
 /** Builds a catalog with one full backup, taken `day` days after the Unix epoch. */
-const installation = (cluster: string, day: number): Catalog => ({
-  format: 1,
-  cluster,
-  mysql: '9.7.4',
-  epoch: 1,
-  undone: '',
-  sections: [],
-  copies: [{ ...copy, takenAt: day * DAY }],
-});
+const installation = (cluster: string, day: number): Catalog =>
+  upgradeCatalog({
+    format: 1,
+    cluster,
+    mysql: '9.7.4',
+    epoch: 1,
+    undone: '',
+    sections: [],
+    copies: [{ ...copy, takenAt: day * DAY }],
+  });
 const SHOP = installation('shop', 1);
 const BANK = installation('bank', 2);
 

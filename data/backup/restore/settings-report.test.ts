@@ -31,7 +31,7 @@ test('prints the settings of the recovery point that this platform has, as YAML'
   assert.deepEqual(settingsReport(restoredAt(20), {}, 'local'), [
     "The settings are the same as the backup's.",
   ]);
-  const unrecorded = { settings: settingsAt({}, 20), options: {} };
+  const unrecorded = { settings: settingsAt({ installation: [] }, 20), options: {} };
   assert.match(settingsReport(unrecorded, {}, 'local').join(), /no record of its settings/);
 });
 

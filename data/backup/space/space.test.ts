@@ -3,6 +3,7 @@ import { copyFileSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { formatGtidSet, parseGtidSet } from '../../../common/gtid/set.ts';
+import { upgradeCatalog } from '../../../common/upgrades/backup-catalog.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { Archive } from '../binlogs/archive.ts';
 import { type Catalog, type Copy, snapshotsOf } from '../repository/catalog.ts';
@@ -78,7 +79,15 @@ const catalogOf = (copies: readonly Copy[], undone = ''): Catalog => {
     return { name: String(to), bytes: 100, gtids: `${UUID}:${to - 9}-${to}`, from: to - 9, to };
   });
   const sections = [{ before: '', files, until: 30 }];
-  return { format: 1, cluster: 'a', mysql: '9.7.4', epoch: 1, undone, sections, copies };
+  return upgradeCatalog({
+    format: 1,
+    cluster: 'a',
+    mysql: '9.7.4',
+    epoch: 1,
+    undone,
+    sections,
+    copies,
+  });
 };
 
 test('a full backup is dispensable only if a later one can be rolled forward as far', () => {

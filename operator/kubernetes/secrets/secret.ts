@@ -1,6 +1,7 @@
 import { APP, LABELS, SECRET } from '../../../common/deployment/kubernetes.ts';
 import { hasStatus, type Api, type Meta } from '../../../common/kubernetes-client/api.ts';
-import { ADDED_LATER, newSecret, SECRET_KEYS } from '../../../common/security/secrets.ts';
+import { newSecret, SECRET_KEYS } from '../../../common/security/secrets.ts';
+import { ADDED_LATER } from '../../../common/upgrades/secrets.ts';
 
 const NOT_FOUND = 404;
 const CONFLICT = 409;

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { ConfigError } from '../../../common/config/environment.ts';
@@ -11,6 +10,10 @@ import {
 import { countsOf, type Counts } from '../../../common/config/sections/counts.ts';
 import type { CacheLayer } from '../../../common/names.ts';
 import { pathFrom } from '../../../common/terminal/command.ts';
+import {
+  leftBackupWarnings,
+  literalBackupDirectory,
+} from '../../../common/upgrades/backup-directory.ts';
 
 export { PORT_SPAN } from '../../../common/config/schema.ts';
 
@@ -69,10 +72,8 @@ const UNRESOLVED = /^["'`“”„‘’$%]|^[A-Z]:\\/;
  */
 function directoryAt(written: string): string {
   if (!UNRESOLVED.test(written)) return pathFrom(written);
-  const literal = resolve(pathFrom('.'), written);
-  // Earlier releases took a path such as `$VAR/backups` literally, so it is still accepted if that
-  // directory exists.
-  if (existsSync(literal)) return literal;
+  const literal = literalBackupDirectory(written);
+  if (literal !== undefined) return literal;
   throw new ConfigError([
     `backup.repository: ${JSON.stringify(written)} is not a usable path: it starts with a quote, a variable or a drive letter. Write the full path, such as /mnt/backups`,
   ]);
@@ -83,13 +84,7 @@ function repositoryAt(written: string, warnings: string[]): string | undefined {
   if (/^[a-z0-9]+:/.test(written)) return written;
   if (!HOME.test(written)) return directoryAt(written);
   const expanded = resolve(written.replace(HOME, homedir));
-  const literal = resolve(pathFrom('.'), written);
-  if (existsSync(literal)) {
-    warnings.push(
-      `An earlier release stored backups in ${literal}, but backup.repository now means ${expanded}. ` +
-        `Move that directory there, or set backup.repository to ./${written}.`,
-    );
-  }
+  warnings.push(...leftBackupWarnings(written, expanded));
   return expanded;
 }
 

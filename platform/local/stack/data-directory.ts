@@ -1,11 +1,12 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import { USERS } from '../../../common/names.ts';
-import { ADDED_LATER, newSecret, SECRET_KEYS } from '../../../common/security/secrets.ts';
+import { newSecret, SECRET_KEYS } from '../../../common/security/secrets.ts';
 import type { Passwords } from '../../../common/servers/mysql/accounts.ts';
 import type { RedisPasswords } from '../../../common/servers/redis/settings.ts';
 import { freeBytes, LEAST_FREE_BYTES } from '../../../common/system/directories.ts';
 import { writeJson } from '../../../common/system/write-json.ts';
+import { ADDED_LATER } from '../../../common/upgrades/secrets.ts';
 import type { Secrets as Stored } from '../../maintenance/installation.ts';
 import { pathsIn } from './layout.ts';
 
@@ -180,7 +181,7 @@ export function readSecrets(path: string): Secrets {
     supervisor: take(USERS.supervisor),
     root: take('root'),
   };
-  // The secrets file of an older release lacks the `redis_service` password until the next start.
+  // `redis_service` can be missing until the next start: see ADDED_LATER.
   const redis = { password: take('redis'), servicePassword: found?.['redis_service'] ?? '' };
   return { mysql, redis, cookie: take('cookie') };
 }

@@ -26,7 +26,7 @@ test('with the maximum process counts, all ports are distinct and within PORT_SP
   );
 });
 
-test("the sync proxies leave the API processes' metrics ports of 0.4.0 in place", () => {
+test("the sync proxies leave the API processes' metrics ports in place", () => {
   assert.deepEqual([10, 18, 19].map(portsFrom(18_000).webMetrics), [18_061, 18_069, 18_073]);
   const others = new Set(allPorts(18_000, MAX_COUNTS.local).map(({ port }) => `127.0.0.1:${port}`));
   const proxies = new Set(syncProxyPorts(18_000).map(({ host, port }) => `${host}:${port}`));

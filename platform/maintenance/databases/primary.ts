@@ -56,8 +56,7 @@ function translated(error: unknown, operation: string): Error {
   const { errno = 0, code, sqlState, message } = error as DriverError;
   if (code === NO_TLS)
     return new Problem(
-      `${operation} failed: the primary offers no TLS, so no password was sent. During an upgrade ` +
-        'from 0.1.0, wait for the rollout. Otherwise check who responds at its address.',
+      `${operation} failed: the primary offers no TLS, so no password was sent. Check who responds at its address.`,
       { code: 'DATABASE_COMMAND_FAILED' },
     );
   if (sqlState === undefined || TRANSIENT.has(errno)) return new NotReady(message);

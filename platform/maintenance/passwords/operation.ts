@@ -1,3 +1,4 @@
+import { mayBeUnrecorded } from '../../../common/upgrades/maintenance-record.ts';
 import { fromEachShard } from '../each-shard.ts';
 import type { Operation } from '../operation.ts';
 import type { Request } from '../record.ts';
@@ -22,9 +23,9 @@ export const passwords: Operation<Request, Observed, PasswordAction, Checkpoint>
   },
   next,
   act,
-  /** Resumes a rotation that release 0.3.0 left unfinished, or that was preempted by a repair. */
+  /** Resumes a rotation that is unfinished, but has no record. */
   async discover(installation, last) {
-    if (last?.request.kind === 'passwords' || last?.outcome?.kind === 'failed') return undefined;
+    if (!mayBeUnrecorded('passwords', last)) return undefined;
     const stored = await fromEachShard(installation, ({ secrets }) => secrets.read());
     const isBegun = stored.some(({ value }) => rotationIn(value) !== 'none');
     return isBegun ? { kind: 'passwords' } : undefined;

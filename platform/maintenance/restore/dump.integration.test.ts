@@ -17,7 +17,7 @@ await loadTimeZones({ member: { name: 'stock', ...server.login }, ...server.logi
 /** Creates the table `t`, dumps it, and loads the dump in its place. @returns the warnings */
 async function roundTrip(
   statements: string,
-  globals?: ExportRequest['globals'],
+  globals: ExportRequest['globals'] = {},
 ): Promise<readonly string[]> {
   await server.sql(`DROP DATABASE IF EXISTS d; CREATE DATABASE d; USE d; ${statements}`);
   const warnings: string[] = [];

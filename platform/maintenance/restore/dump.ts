@@ -147,7 +147,7 @@ export async function* dumpText(
   await reader.query('COMMIT');
   await reader.query(`${settingsSql(USUAL_SETTINGS)}, sql_require_primary_key = OFF`);
   await reader.query(`USE ${quoted(database.name)}`);
-  for (const [variable, value] of Object.entries(request.globals ?? {}))
+  for (const [variable, value] of Object.entries(request.globals))
     await reader.query(
       `SET SESSION ${quoted(variable)} = ${typeof value === 'number' ? value : literal(value)}`,
     );

@@ -21,8 +21,8 @@ export interface ExportRequest {
   readonly isCopy: boolean;
   /** The tables and stored objects that the destination has, each as its type, a space and its name. */
   readonly existing: readonly string[];
-  /** The destination's values of {@link UNREPLICATED_VARIABLES}. An earlier release sends none. */
-  readonly globals?: Readonly<Record<string, string | number>> | undefined;
+  /** The destination's values of {@link UNREPLICATED_VARIABLES}. */
+  readonly globals: Readonly<Record<string, string | number>>;
 }
 
 /** A platform's source of gzip-compressed dumps. It reports its own progress. */

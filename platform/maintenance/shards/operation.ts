@@ -6,7 +6,7 @@ const TIMEOUT_MS = 600_000;
 
 /**
  * The operation that adds shards. It derives each step from the observed state alone, so it can
- * also finish an addition that an earlier release began.
+ * also finish an addition that was interrupted.
  */
 export const addShards: Operation<ShardsRequest, Observed, ShardsAction> = {
   timeoutMs: TIMEOUT_MS,

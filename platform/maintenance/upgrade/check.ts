@@ -91,7 +91,6 @@ export async function check(checking: Checking): Promise<Checked | undefined> {
   if (unhealthy !== undefined)
     refuse([`The cluster is not healthy: ${unhealthy}. Check npx holdfast status.`]);
   const from = primaryIn(operator)?.version ?? '';
-  if (from === '') refuse(['The operator is of an earlier release. Upgrade holdfast first.']);
   const other = operator?.members.find((member) => !runs(member, from));
   if (other !== undefined) {
     refuse([

@@ -1,3 +1,4 @@
+import { mayBeUnrecorded } from '../../../common/upgrades/maintenance-record.ts';
 import { fromEachShard } from '../each-shard.ts';
 import type { Operation } from '../operation.ts';
 import { withRestarts } from '../progress.ts';
@@ -40,12 +41,12 @@ export const upgrade: Operation<UpgradeRequest, Observed, UpgradeAction, Checkpo
   next: (desired, observed) => withRestarts(next(desired, observed), observed.status),
   act,
   /**
-   * Resumes a MySQL upgrade that holdfast 0.3.0 left unfinished, but only if a rollback is no
+   * Resumes a MySQL upgrade that has no record, but only if a rollback is no
    * longer possible. Otherwise, the administrator may have stopped the upgrade on purpose, and must
    * resume it explicitly.
    */
   async discover(installation, last, keepPolling) {
-    if (last?.outcome?.kind === 'failed' || last?.request.kind === 'upgrade') return undefined;
+    if (!mayBeUnrecorded('upgrade', last)) return undefined;
     const upgrades = await fromEachShard(installation, ({ releases }) => releases.pending());
     for (const [shard, pending] of upgrades.entries()) {
       if (pending === undefined) continue;
