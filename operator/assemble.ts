@@ -1,4 +1,4 @@
-import { Mutex } from '../common/async/mutex.ts';
+import pLimit from 'p-limit';
 import { acknowledgments, quorum } from '../common/mysql/members.ts';
 import type { Context } from './act/context.ts';
 import { PendingComparisons } from './compare/pending.ts';
@@ -72,7 +72,7 @@ export function assemble({
     journal,
     tally,
     controls,
-    wiping: new Mutex(),
+    wiping: pLimit(1),
     followings: new Map(),
     quorum: quorum(members.length),
     acknowledgments: acknowledgments(members.length),

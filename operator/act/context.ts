@@ -1,4 +1,4 @@
-import type { Mutex } from '../../common/async/mutex.ts';
+import type { LimitFunction } from 'p-limit';
 import type { PendingComparisons } from '../compare/pending.ts';
 import type { Failover } from '../decide/decision.ts';
 import type { Journal } from '../journal.ts';
@@ -26,7 +26,7 @@ export interface Context {
    * Without this lock, two members could be wiped at once, each on the assumption that the other
    * keeps the data.
    */
-  readonly wiping: Mutex;
+  readonly wiping: LimitFunction;
   /**
    * After a promotion, background tasks make the other members replicas of the new primary. This
    * map holds each member's latest task. The promotion does not wait for the tasks to finish.

@@ -1,4 +1,4 @@
-import { Mutex } from '../../common/async/mutex.ts';
+import pLimit from 'p-limit';
 import { sameGtidSet, type GtidSet } from '../../common/gtid/set.ts';
 import type { Context } from '../act/context.ts';
 import type { ReachableMember } from '../decide/observation.ts';
@@ -18,7 +18,7 @@ export class Lister {
   readonly #context: Context;
   readonly #access: Access;
   readonly #added: () => void;
-  readonly #mutex = new Mutex();
+  readonly #inTurn = pLimit(1);
   #executed: GtidSet | undefined;
   #dueAt = 0;
 
@@ -37,7 +37,7 @@ export class Lister {
   }
 
   list({ name, status }: ReachableMember): Promise<void> {
-    return this.#mutex.run(async () => {
+    return this.#inTurn(async () => {
       const { clock } = this.#access;
       const session = await adminSession(this.#access, addressOf(this.#context, name));
       const began = clock.now();

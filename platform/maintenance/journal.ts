@@ -1,11 +1,11 @@
-import { Mutex } from '../../common/async/mutex.ts';
+import pLimit from 'p-limit';
 import { withProgress, type OperationRecord, type RecordStore } from './record.ts';
 
 /** Serializes the reconciler's updates to one operation record. */
 export class Journal {
   readonly #store: RecordStore;
   readonly #id: string;
-  readonly #mutex = new Mutex();
+  readonly #inTurn = pLimit(1);
 
   constructor(store: RecordStore, id: string) {
     this.#store = store;
@@ -17,7 +17,7 @@ export class Journal {
    * @throws Error when the operation has ended or was replaced, or the record cannot be written
    */
   update(change: (record: OperationRecord) => OperationRecord): Promise<void> {
-    return this.#mutex.run(async () => {
+    return this.#inTurn(async () => {
       const { value, version } = await this.#store.read();
       const isCurrent = value?.id === this.#id && value.outcome === null;
       if (!isCurrent || !(await this.#store.write(change(value), version)))

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Mutex } from '../../common/async/mutex.ts';
+import pLimit from 'p-limit';
 import { Random } from '../../drills/random.ts';
 import { outside } from '../simulation/run.ts';
 import { begin, describeCommand, perform, type Command } from './commands.ts';
@@ -36,14 +36,14 @@ export interface Agreement {
 }
 
 /** Serializes cluster starts, because concurrent starts could choose the same ports. */
-const starts = new Mutex();
+const starts = pLimit(1);
 
 /**
  * Runs the same random commands on three real members and on the model, and compares their
  * observable state after each command.
  */
 export async function compareSequence(sequence: Sequence): Promise<Agreement> {
-  const real = await starts.run(startRealStage);
+  const real = await starts(startRealStage);
   try {
     return await compare(real, sequence);
   } finally {

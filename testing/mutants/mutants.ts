@@ -352,7 +352,9 @@ const WIPES: readonly Mutant[] = [
     name: 'wipes-side-by-side',
     scenario: 'copy-on-the-way-out',
     rule: "Two concurrent wipes never count on each other's copy of the data.",
-    edits: [{ file: 'common/async/mutex.ts', find: 'await before;', replace: 'void before;' }],
+    edits: [
+      { file: 'operator/assemble.ts', find: 'wiping: pLimit(1)', replace: 'wiping: pLimit(3)' },
+    ],
   },
   {
     name: 'given-up-copies',

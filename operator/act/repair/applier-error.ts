@@ -86,7 +86,7 @@ export async function stopIfReplaceable(
   const control = controlOf(context, task.member);
   if (outsideCause(await readApplierErrors(control)) !== undefined) return;
   try {
-    await context.wiping.run(async () => {
+    await context.wiping(async () => {
       await checkWipe(context, task);
       await control.stopReceiver();
     });

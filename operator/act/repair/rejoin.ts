@@ -310,7 +310,7 @@ async function replaceBroken(
  * other members have the transactions in that log.
  */
 const followWithoutRelayLog = (context: Context, { member, primary }: Rejoining): Promise<void> =>
-  context.wiping.run(async () => {
+  context.wiping(async () => {
     const control = controlOf(context, member);
     const source = controlOf(context, primary);
     const { executed: primarySet } = await source.status();

@@ -50,7 +50,7 @@ export async function reseed(context: Context, task: Reseeding): Promise<void> {
   const { member } = task;
   const began = clock.now();
   const unfit = await unfitDonors(context, task);
-  const [preferred, other] = await context.wiping.run(() => giveUpData(context, task, unfit));
+  const [preferred, other] = await context.wiping(() => giveUpData(context, task, unfit));
   await killBusyApplier(controlOf(context, member), clock);
   if (preferred === undefined) return controlOf(context, member).restart();
   const donor = await cloneFrom(context, task, preferred).catch((error: unknown) => {

@@ -1,4 +1,4 @@
-import { Mutex } from '../../../common/async/mutex.ts';
+import pLimit from 'p-limit';
 import { Problem } from '../../../common/errors/problem.ts';
 import { OPERATIONS } from '../../maintenance/operations.ts';
 import { Reconciler, type ReconcilerOptions } from '../../maintenance/reconciler.ts';
@@ -12,7 +12,7 @@ import { recordFile, untilStoreChange } from './file-store.ts';
  */
 export class Maintenance {
   readonly #store: RecordStore;
-  readonly #mutex = new Mutex();
+  readonly #inTurn = pLimit(1);
   #isStarted = false;
 
   constructor(dataDir: string) {
@@ -30,7 +30,7 @@ export class Maintenance {
       store: this.#store,
       operations: OPERATIONS,
       untilChange: untilStoreChange(options.signal),
-      exclusively: (pass) => this.#mutex.run(pass),
+      exclusively: (pass) => this.#inTurn(pass),
     }).run();
   }
 
@@ -56,6 +56,6 @@ export class Maintenance {
   async exclusively<T>(change: () => Promise<T>): Promise<T> {
     const { value: record } = await this.#store.read();
     if (record?.outcome === null && !isStalled(record)) throw refusal(record);
-    return await this.#mutex.run(change);
+    return await this.#inTurn(change);
   }
 }
