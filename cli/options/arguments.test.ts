@@ -9,7 +9,7 @@ const INVALID = { code: 'commander.invalidArgument' };
 
 test('an invalid time is a usage error that names the cause', () => {
   assert.equal(time('2026-12-25 8:42+0100'), Date.UTC(2026, 11, 25, 7, 42));
-  assert.throws(() => time('2026-02-30'), { ...INVALID, message: /has no day 30/ });
+  assert.throws(() => time('2026-02-30'), { ...INVALID, message: /day 30 is out of range/ });
 });
 
 test('accepts common number formats, and rejects ambiguous ones', () => {

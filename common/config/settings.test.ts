@@ -115,7 +115,7 @@ test('restore.until accepts a valid time with a zone, or a GTID', () => {
     until('3E11FA47-71CA-11E1-9E33-C80AA9429562:23'),
     '3e11fa47-71ca-11e1-9e33-c80aa9429562:23',
   );
-  assert.throws(() => until('2026-17-12T25:00Z'), /There is no month 17/);
+  assert.throws(() => until('2026-17-12T25:00Z'), /month 17 is out of range/);
   assert.throws(() => until('2026-12-17 10:00'), /expected a date and time with a zone/);
 });
 

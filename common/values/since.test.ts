@@ -29,7 +29,7 @@ test('refuses other text, and says why', (t) => {
     [/^Expected a duration/, '', 'h', '12x', '1h30', '1,000s', '2 months', 'soon'],
     [/in the future/, '2026-12-26', 'today 22:00'],
     [/ambiguous/, '01/02/2026'],
-    [/has no day 30/, '2026-02-30'],
+    [/day 30 is out of range/, '2026-02-30'],
   ] as const;
   for (const [message, ...texts] of cases)
     for (const text of texts) assert.throws(() => parseSince(text), { message }, text);

@@ -1,3 +1,4 @@
+import { DateTime } from 'luxon';
 import { parseTime } from './time.ts';
 
 const DAY_MS = 86_400_000;
@@ -52,11 +53,8 @@ function durationOf(clean: string): number | undefined {
 }
 
 /** The local date, a number of days ago, as `YYYY-M-D`. */
-function dateOf(daysAgo: number): string {
-  const date = new Date();
-  date.setDate(date.getDate() - daysAgo);
-  return `${date.getFullYear()}-${date.getMonth() + 1}-${date.getDate()}`;
-}
+const dateOf = (daysAgo: number): string =>
+  DateTime.now().minus({ days: daysAgo }).toFormat('yyyy-M-d', { locale: 'en-US' });
 
 function timeOf(clean: string): number {
   if (clean === 'now') return Date.now();
