@@ -67,10 +67,10 @@ test('`holdfast migrate` without a subcommand lists the subcommands', async () =
   assert.match((await runCli(['--data', directory, 'migrate'])).stderr, /^Usage:.*cutover/s);
 });
 
-test('reads a password file with any common encoding, BOM or line ending', () => {
+test('reads a password file with any byte order mark or line ending', () => {
   const marked = '\uFEFFpä ss#\r\n';
-  const encoded = [Buffer.from(marked, 'utf16le'), Buffer.from('pä ss#', 'latin1')];
-  for (const content of ['pä ss#', '\npä ss#\n \n', marked, ...encoded])
+  assert.throws(() => readPasswordFile(fileWith(Buffer.from('pä', 'latin1'))), /Save it as UTF-8/);
+  for (const content of ['pä ss#', '\npä ss#\n \n', marked, Buffer.from(marked, 'utf16le')])
     assert.equal(readPasswordFile(fileWith(content)), 'pä ss#');
   for (const content of ['', '[client]\npassword=secret\n'])
     assert.throws(() => readPasswordFile(fileWith(content)), /must have one line/);

@@ -91,10 +91,18 @@ const SAVED_AS: Record<string, (text: string) => string | Buffer> = {
   CRLF: (text) => text.replaceAll('\n', '\r\n'),
   CR: (text) => text.replaceAll('\n', '\r'),
   'UTF-16LE': (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
-  'UTF-16BE without a mark': (text) => Buffer.from(text, 'utf16le').swap16(),
-  'Windows-1252': (text) => Buffer.from(text, 'latin1'),
+  'UTF-16BE': (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
   'trailing spaces': (text) => text.replaceAll('\n', '  \n'),
 };
+
+test('refuses a file whose encoding it would have to guess, and names the file and the remedy', () => {
+  for (const encoding of ['latin1', 'utf16le'])
+    for (const name of ['.env', 'holdfast.yaml'])
+      assert.throws(
+        () => load('local', { [name]: Buffer.from('# café\n', encoding) }),
+        ({ message }) => message.includes(name) && message.includes('Save it as UTF-8'),
+      );
+});
 
 for (const [name, save] of Object.entries(SAVED_AS)) {
   test(`reads .env and YAML files saved with ${name}`, () => {

@@ -71,6 +71,7 @@ const REFUSED: Readonly<Record<string, readonly [content: string | Buffer, messa
     Buffer.from(`\ufeff${BLOG}`, 'utf16le'),
     /PowerShell.*--result-file/,
   ],
+  'UTF-16 without a byte order mark': [Buffer.from(TABLE, 'utf16le'), /Save it as UTF-8/],
   'CR line endings': [BLOG.replaceAll('\n', '\r'), /CR line endings/],
   'a short client command': [`${TABLE}\\! true\n;`, /Line 2: "\\!" .* mysql client/],
   source: [`${TABLE}source other.sql;`, /Line 2: .* mysql client/],

@@ -29,19 +29,19 @@ const OPTIONS: NonNullable<Parameters<typeof bodyParser>[0]> & { onProtoPoisonin
 const parse = bodyParser(OPTIONS);
 
 /**
- * Reads a JSON body in UTF-8, UTF-16 or declared Latin-1.
+ * Reads a JSON body in UTF-8, in UTF-16 with a byte order mark, or in a declared encoding.
  * @throws Problem 400 for invalid JSON, 413 over the size limit, 415 for an unsupported content
  *   type or a cross-origin request, 422 for a field that occurs twice
  */
 export async function readJson(ctx: Context): Promise<unknown> {
-  const { isLatin1 } = checkContentType(ctx);
+  const encoding = checkContentType(ctx);
   if (Number(ctx.get('content-length')) > LIMITS.body) throw tooLarge();
   const chunks: Buffer[] = [];
   ctx.req.on('data', (chunk: Buffer) => chunks.push(chunk));
   await parse(ctx, () => Promise.resolve());
   const { rawBody, body } = ctx.request;
   const isParsed = typeof rawBody === 'string' && rawBody !== '' && !rawBody.includes(REPLACEMENT);
-  const text = isParsed ? rawBody : decode(Buffer.concat(chunks), isLatin1);
+  const text = isParsed ? rawBody : decode(Buffer.concat(chunks), encoding);
   const value = isParsed ? body : parseJson(text);
   refuseDuplicateFields(text);
   return value;
@@ -57,25 +57,31 @@ const JSON_TYPE = /^(?:(?:application|text)\/json|application\/(?!.*patch)[\w.-]
  * because browsers send them without a CORS preflight.
  */
 const DEFAULT_TYPES = new Set(['', 'text/plain', 'application/x-www-form-urlencoded']);
-const UNICODE = /^(?:utf-?8|utf-?16(?:[lb]e)?|(?:us-)?ascii)$/;
-const LATIN_1 = /^(?:iso-8859-1|latin-?1|windows-1252|cp1252)$/;
+/** The accepted values of `charset`, by encoding. */
+const CHARSETS = Object.entries({
+  'utf-8': /^(?:utf-?8|(?:us-)?ascii)$/,
+  'utf-16le': /^utf-?16(?:le)?$/,
+  'utf-16be': /^utf-?16be$/,
+  'windows-1252': /^(?:iso-8859-1|latin-?1|windows-1252|cp1252)$/,
+});
 
-function checkContentType(ctx: Context): { readonly isLatin1: boolean } {
+/** @returns the declared encoding */
+function checkContentType(ctx: Context): string {
   const header = ctx.get('content-type').toLowerCase();
   const type = header.split(';', 1)[0]?.trim() ?? '';
   const charset = /;\s*charset\s*=\s*["']?([^\s;"']*)/.exec(header)?.[1] ?? 'utf-8';
-  const isLatin1 = LATIN_1.test(charset);
+  const [encoding] = CHARSETS.find(([, names]) => names.test(charset)) ?? [];
   if (!JSON_TYPE.test(type)) {
     if (!DEFAULT_TYPES.has(type)) throw unsupported('Content-Type must be application/json');
     if (isCrossOrigin(ctx)) throw crossOrigin();
   }
-  if (!isLatin1 && !UNICODE.test(charset))
+  if (encoding === undefined)
     throw unsupported('The charset in Content-Type is not supported. Send UTF-8');
   if (!['', 'identity'].includes(ctx.get('content-encoding').toLowerCase())) {
     const detail = 'Content-Encoding is not supported. Send the body uncompressed';
     throw new Problem(415, { detail, headers: { 'accept-encoding': 'identity' } });
   }
-  return { isLatin1 };
+  return encoding;
 }
 
 /**

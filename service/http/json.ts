@@ -1,32 +1,19 @@
-import { isUtf8 } from 'node:buffer';
+import { decodeText, encodingOf } from '../../common/values/decode-text.ts';
 import { Problem, invalid, pointerTo } from './errors.ts';
 
 /**
- * Decodes a JSON body. The detected encoding takes precedence over the declared charset, because
- * HTTP libraries add a default charset to whatever they send.
- * @param isLatin1 the client declared ISO-8859-1 or Windows-1252
+ * Decodes a JSON body by its byte order mark or its declared encoding.
  * @throws Problem 400 for bytes that are invalid in the encoding
  */
-export function decode(bytes: Buffer, isLatin1: boolean): string {
-  const encoding = utf16Of(bytes) ?? (isLatin1 && !isUtf8(bytes) ? 'windows-1252' : 'utf-8');
+export function decode(bytes: Buffer, declared: string): string {
   try {
-    // TextDecoder also removes a byte order mark, which JSON.parse would reject.
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    return decodeText(bytes, declared);
   } catch (cause) {
     const detail =
-      `The body is not valid ${encoding.toUpperCase()}. Encode it as UTF-8, or declare` +
-      ' charset=windows-1252 in Content-Type if that is its encoding';
+      `The body is not valid ${encodingOf(bytes, declared).toUpperCase()} text. Encode it as UTF-8, or declare` +
+      ' its charset in Content-Type, such as windows-1252 or utf-16le';
     throw new Problem(400, { code: 'INVALID_ENCODING', detail }, { cause });
   }
-}
-
-/**
- * Detects UTF-16 by a byte order mark or a zero byte. JSON starts with an ASCII character, whose
- * UTF-16 encoding contains a zero byte.
- */
-function utf16Of([first, second]: Buffer): string | undefined {
-  if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
-  return (first === 0xfe && second === 0xff) || first === 0 ? 'utf-16be' : undefined;
 }
 
 /** @throws Problem 400 that names the syntax error and its position */

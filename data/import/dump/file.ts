@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream';
 import { crc32, createGunzip } from 'node:zlib';
 import { Problem } from '../../../common/errors/problem.ts';
 import { UsageError } from '../../../common/terminal/command.ts';
+import { encodingOf } from '../../../common/values/decode-text.ts';
 import { Refusal } from '../errors.ts';
 
 const CHUNK_BYTES = 256 * 1024;
@@ -158,10 +159,10 @@ function decoderFor(first: Buffer): Decoder {
   if (other !== undefined) throw new Refusal(`The file is ${other[2]}`);
   if (/^[^\r\n]*\r[^\n]+$/.test(head) && head.split('\r').length > 3)
     throw new Refusal('The file has CR line endings. Save it with LF or CRLF.');
-  if (head.startsWith('\xff\xfe') || (head[0] !== '\0' && head[1] === '\0'))
-    return utf16('utf-16le');
-  if (head.startsWith('\xfe\xff') || (head[0] === '\0' && head[1] !== '\0'))
-    return utf16('utf-16be');
+  const encoding = encodingOf(first);
+  if (encoding !== 'utf-8') return utf16(encoding);
+  if (head.slice(0, 2).includes('\0'))
+    throw new Refusal('The file is binary, or UTF-16 without a byte order mark. Save it as UTF-8.');
   return (chunk) => chunk.toString('latin1');
 }
 

@@ -28,14 +28,16 @@ test(
   async () => {
     const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
     const marked = `\uFEFF${BODY}\r\n`;
-    const bodies = [
-      marked,
-      utf16(marked),
-      utf16(marked).swap16(),
-      utf16(BODY),
-      utf16(BODY).swap16(),
-    ];
+    const bodies = [marked, utf16(marked), utf16(marked).swap16()];
     for (const body of bodies) assert.equal(fieldOf(await post(body), 'address'), 'Café – 5 €');
+    for (const [charset, body] of [
+      ['utf-16le', utf16(BODY)],
+      ['UTF-16BE', utf16(BODY).swap16()],
+    ] as const) {
+      const headers = { 'content-type': `application/json; charset=${charset}` };
+      assert.equal(fieldOf(await post(body, headers), 'address'), 'Café – 5 €');
+      assert.deepEqual(outcome(await post(body)), [400, 'INVALID_ENCODING']);
+    }
     const windows = Buffer.from('{"address":"Caf\xe9 \x96 5 \x80"}', 'latin1');
     const declared = { 'content-type': 'application/json; charset=ISO-8859-1' };
     assert.equal(fieldOf(await post(windows, declared), 'address'), 'Café – 5 €');
