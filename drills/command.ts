@@ -1,4 +1,5 @@
 import { Problem } from '../common/errors/problem.ts';
+import { inColumns } from '../common/terminal/columns.ts';
 import { UsageError } from '../common/terminal/command.ts';
 
 /** A drill or benchmark that the user selects by name. */
@@ -11,22 +12,11 @@ export interface Named {
 
 /** Prints each name with its description. */
 export const list = (all: readonly Named[]): void =>
-  void process.stdout.write(inColumns(all.map(({ name, says }) => [name, says])));
+  void process.stdout.write(tableText(all.map(({ name, says }) => [name, says])));
 
 /** Formats rows as a text table with aligned columns. */
-export function inColumns(rows: readonly (readonly string[])[]): string {
-  const widthOf = (column: number): number =>
-    Math.max(...rows.map((row) => row[column]?.length ?? 0));
-  return rows
-    .map(
-      (row) =>
-        `${row
-          .map((cell, column) => cell.padEnd(widthOf(column)))
-          .join('  ')
-          .trimEnd()}\n`,
-    )
-    .join('');
-}
+export const tableText = (rows: readonly (readonly string[])[]): string =>
+  `${inColumns(rows).join('\n')}\n`;
 
 /**
  * Selects drills or benchmarks by name.

@@ -1,6 +1,6 @@
 import { durationText } from '../common/terminal/reports.ts';
 import { median } from '../common/values/median.ts';
-import { inColumns } from './command.ts';
+import { tableText } from './command.ts';
 import type { Verdict } from './verdict.ts';
 
 /** The outcome of one run: a verdict, or the reason why the drill could not be completed. */
@@ -135,7 +135,7 @@ export function table(outcomes: readonly Outcome[]): string {
   const rows = figuresOf(outcomes).map(cellsOf);
   const [only, second] = rows;
   if (only === undefined) return '';
-  return inColumns(
+  return tableText(
     second !== undefined ? [HEADS, ...rows] : HEADS.map((head, index) => [head, only[index] ?? '']),
   );
 }

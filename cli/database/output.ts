@@ -1,6 +1,6 @@
 import { ownerOf, secretNameOf } from '../../common/mysql/database-names.ts';
+import { inColumns } from '../../common/terminal/columns.ts';
 import { print } from '../../common/terminal/command.ts';
-import { printable } from '../../common/terminal/printable.ts';
 import { urlOf, type Address } from '../../platform/maintenance/databases/adapter.ts';
 import { formFor } from '../../platform/maintenance/databases/drivers.ts';
 import type { Options } from './options.ts';
@@ -45,17 +45,8 @@ export function urlPrinter(options: Options): (login: Login, address: Address) =
 
 /** Prints aligned columns. The second column is the shard, and is omitted for a single shard. */
 export function printTable(table: readonly (readonly string[])[], shards: number): void {
-  const rows = table.map((row) =>
-    row.toSpliced(1, shards === 1 ? 1 : 0).map((cell) => printable(cell)),
-  );
-  const widths = rows[0]?.map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
-  for (const row of rows)
-    print(
-      row
-        .map((cell, at) => cell.padEnd(widths?.[at] ?? 0))
-        .join('  ')
-        .trimEnd(),
-    );
+  const rows = table.map((row) => row.toSpliced(1, shards === 1 ? 1 : 0));
+  for (const line of inColumns(rows)) print(line);
 }
 
 /** Returns a hint on how to retrieve a stored login later. */

@@ -1,4 +1,4 @@
-import { inColumns } from '../command.ts';
+import { tableText } from '../command.ts';
 import type { History } from '../sql/index.ts';
 
 /** What a chaos run has done. */
@@ -29,7 +29,7 @@ const tableOf = <T>(
   const rows = Object.entries(all)
     .sort(([a], [b]) => a.localeCompare(b))
     .map(([name, value]) => [name, ...cells(value).map(String)]);
-  return rows.length === 0 ? [] : [inColumns([heads, ...rows])];
+  return rows.length === 0 ? [] : [tableText([heads, ...rows])];
 };
 
 export const summaryOf = ({ rounds, passedRounds, faults, operations }: Totals): string =>

@@ -1,4 +1,5 @@
 import { styleText } from 'node:util';
+import { inColumns } from '../../common/terminal/columns.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { counted } from '../../operator/diagnose/text.ts';
 import { activityGroups, blockingGroups, failoverGroups, type Group } from './groups.ts';
@@ -29,14 +30,10 @@ function duration(seconds: number): string {
   return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
 }
 
-/** @returns a function that formats a row, with the columns as wide as these rows need */
+/** @returns a function that formats one of these rows */
 function aligning(rows: readonly (readonly string[])[]): (row: readonly string[]) => string {
-  const widths: number[] = [];
-  for (const row of rows)
-    for (const [column, { length }] of row.entries())
-      widths[column] = Math.max(widths[column] ?? 0, length);
-  return (row) =>
-    `  ${row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  ')}`.trimEnd();
+  const lines = new Map(inColumns(rows).map((line, index) => [rows[index], line]));
+  return (row) => `  ${lines.get(row)}`;
 }
 
 function summary({ sessions, gateways }: SessionsView): readonly string[] {

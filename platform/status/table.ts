@@ -1,5 +1,6 @@
 import { styleText } from 'node:util';
 import { count, parseGtidSet } from '../../common/gtid/set.ts';
+import { inColumns } from '../../common/terminal/columns.ts';
 import type { MemberView, OperatorView } from '../../operator/view.ts';
 import { processProblem } from './health.ts';
 import type { TableRow } from './process.ts';
@@ -119,14 +120,7 @@ export function processLines(
   const all = [HEADINGS, ...rows].map((row) =>
     row.filter((_, column) => !hidden.includes(HEADINGS[column] ?? '')),
   );
-  const widthOf = (column: number): number =>
-    Math.max(...all.map((row) => row[column]?.length ?? 0));
-  const [headings = '', ...lines] = all.map((row) =>
-    row
-      .map((cell, column) => cell.padEnd(widthOf(column)))
-      .join('  ')
-      .trimEnd(),
-  );
+  const [headings = '', ...lines] = inColumns(all);
   return [
     styleText('dim', headings),
     ...lines.map((line, index) => {

@@ -10,7 +10,7 @@
  */
 import { EXIT, UsageError } from '../../common/terminal/command.ts';
 import { reasonOf } from '../../common/terminal/reports.ts';
-import { chosen, inColumns, list, say, untilInterrupted } from '../../drills/command.ts';
+import { chosen, tableText, list, say, untilInterrupted } from '../../drills/command.ts';
 import { checkPrerequisites, CONDITIONS } from '../../drills/production/conditions.ts';
 import {
   circumstancesNow,
@@ -218,7 +218,7 @@ function report(
     pairs === 1
       ? `Single runs of ${seconds} s, which vary widely: raise --pairs`
       : `Medians of ${pairs} pairs of ${seconds} s runs`;
-  const table = inColumns([['case', ...HEADS], ...results.flatMap(rowsOf)]);
+  const table = tableText([['case', ...HEADS], ...results.flatMap(rowsOf)]);
   const machine = hardware();
   process.stdout.write(
     `Hardware: ${machine}, shared with the load generator. ${how}.\n\n${table}${LEGEND}`,
