@@ -49,7 +49,7 @@ function follow(pod: string): void {
 }
 
 before(async () => {
-  space.install('50-mysql.yaml');
+  await space.install('50-mysql.yaml');
   for (const pod of ['mysql-0', 'mysql-1', 'mysql-2']) await responds(pod);
 }, LIMIT);
 after(() => space.remove(), LIMIT);

@@ -24,7 +24,7 @@ const OPEN_AS_PRIMARY = `SET ROLE ALL; SET GLOBAL rpl_semi_sync_source_enabled =
 const responds = (): Promise<void> => until('mysqld answers', () => sql('SELECT 1') === '1');
 
 before(async () => {
-  space.install('50-mysql.yaml', 1);
+  await space.install('50-mysql.yaml', 1);
   await responds();
 }, LIMIT);
 after(() => space.remove(), LIMIT);

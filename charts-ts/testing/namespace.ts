@@ -38,7 +38,7 @@ export class TestNamespace {
    * @param replicas the replica count of each StatefulSet. The operator normally sets this count,
    * but does not run in a test namespace.
    */
-  install(file: string, replicas = 3): void {
+  async install(file: string, replicas = 3): Promise<void> {
     const change = (manifest: object): object => {
       const { kind, spec } = manifest as { readonly kind: string; readonly spec: object };
       return kind === 'StatefulSet' ? { ...manifest, spec: { ...spec, replicas } } : manifest;
@@ -53,7 +53,7 @@ export class TestNamespace {
       apiVersion: 'v1',
       kind: 'Secret',
       metadata: { name: CERTIFICATE_SECRET.name, namespace: this.name },
-      stringData: planCertificates({}, certifiedNames(this.name), Date.now()),
+      stringData: await planCertificates({}, certifiedNames(this.name), Date.now()),
     };
     const state = {
       apiVersion: 'v1',

@@ -78,7 +78,7 @@ async function settled(): Promise<string> {
 }
 
 before(async () => {
-  space.install('60-redis.yaml');
+  await space.install('60-redis.yaml');
   await settled();
 }, LIMIT);
 after(() => space.remove(), LIMIT);
@@ -188,7 +188,7 @@ test(
     assert.equal(old.size, 2, 'one for the servers, and one for the Sentinels');
     const { data } = await kube.get('secrets', CERTIFICATE_SECRET.name);
     const { 'redis.crt': _, 'sentinel.crt': __, ...rest } = secretValues(data);
-    const stringData = planCertificates(rest, certifiedNames(space.name), Date.now());
+    const stringData = await planCertificates(rest, certifiedNames(space.name), Date.now());
     kubectl('patch', 'secret', CERTIFICATE_SECRET.name, '-p', JSON.stringify({ stringData }));
     // Annotating the pods makes the kubelet refresh their Secrets now, instead of within a minute.
     kubectl('annotate', 'pods', ...PODS, ...SENTINELS, `holdfast/test=${Date.now()}`);

@@ -8,8 +8,8 @@ import { certificateBlocks, certificateExpiries } from './certificates.ts';
 import { expiryViews } from './expiry.ts';
 
 const DAY_MS = 86_400_000;
-const authority = makeAuthority();
-const leaf = makeCertificate(authority, { names: ['localhost'], days: 365 });
+const authority = await makeAuthority();
+const leaf = await makeCertificate(authority, { names: ['localhost'], days: 365 });
 
 /** Signs a certificate of `authority` again, with dates in days from now. */
 function dated({ certificate }: Certified, from: number, until: number): string {
@@ -48,13 +48,13 @@ test('reports a CA that expires before its certificate, in any order of the file
   assert.match(viewsOf(ca + leaf.certificate)[0]?.remedy ?? '', /restart web, operator/);
 });
 
-test('ignores an expired CA that a bundle also has in a renewed form, or that signed nothing', () => {
+test('ignores an expired CA that a bundle also has in a renewed form, or that signed nothing', async () => {
   const expired = dated(authority, -3000, -5);
   assert.deepEqual(statesOf(leaf.certificate + expired + authority.certificate), [
     'mysql valid',
     'mysql-ca valid',
   ]);
-  const other = makeCertificate(makeAuthority(), { names: ['localhost'], days: 365 });
+  const other = await makeCertificate(await makeAuthority(), { names: ['localhost'], days: 365 });
   assert.deepEqual(statesOf(other.certificate + expired), ['mysql valid']);
 });
 

@@ -8,8 +8,8 @@ import { makeAuthority, makeCertificate } from './certificate.ts';
 
 const NAMES = ['*.mysql.here.svc.cluster.local', 'mysql-primary'];
 const DAY_MS = 86_400_000;
-const authority = makeAuthority();
-const server = makeCertificate(authority, { names: NAMES, days: 90 });
+const authority = await makeAuthority();
+const server = await makeCertificate(authority, { names: NAMES, days: 90 });
 
 test('issues a CA-signed certificate with the requested names and validity', () => {
   const [ca, own] = [authority, server].map(({ certificate }) => new X509Certificate(certificate));
@@ -41,5 +41,5 @@ test('a TLS client verifies the server with only the CA certificate', async (t) 
   await assert.rejects(shake(authority.certificate, 'elsewhere'), {
     code: 'ERR_TLS_CERT_ALTNAME_INVALID',
   });
-  await assert.rejects(shake(makeAuthority().certificate, 'mysql-primary'), /certificate/);
+  await assert.rejects(shake((await makeAuthority()).certificate, 'mysql-primary'), /certificate/);
 });

@@ -1,16 +1,6 @@
-import {
-  createHash,
-  createPrivateKey,
-  createPublicKey,
-  generateKeyPairSync,
-  randomBytes,
-  sign,
-  X509Certificate,
-  type KeyObject,
-} from 'node:crypto';
+import { createPrivateKey, KeyObject, type webcrypto } from 'node:crypto';
 import { isIPv4 } from 'node:net';
-import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
-import * as x509 from '@peculiar/asn1-x509';
+import type * as X509 from '@peculiar/x509';
 
 /** Absolute paths of PEM files. They may be replaced while a server runs. */
 export interface CertificateFiles {
@@ -27,98 +17,74 @@ export interface Certified {
 }
 
 const DAY_MS = 86_400_000;
-const CA_NAME = 'holdfast CA';
 /** The CA is long-lived: only this installation trusts it, and its expiry would cause an outage. */
 const CA_DAYS = 50 * 365;
 const CLOCK_SKEW_MS = DAY_MS;
-const COMMON_NAME = '2.5.4.3';
-const ECDSA_WITH_SHA256 = new x509.AlgorithmIdentifier({ algorithm: '1.2.840.10045.4.3.2' });
+const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
-function distinguishedName(utf8String: string): x509.Name {
-  const value = new x509.AttributeValue({ utf8String });
-  const attribute = new x509.AttributeTypeAndValue({ type: COMMON_NAME, value });
-  return new x509.Name([new x509.RelativeDistinguishedName([attribute])]);
+/** Loaded on demand, because it takes 12 MB and most processes never issue a certificate. */
+async function library(): Promise<typeof X509> {
+  await import('reflect-metadata');
+  return await import('@peculiar/x509');
 }
 
-const extension = (extnID: string, value: object, { critical = false } = {}): x509.Extension =>
-  new x509.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) });
+const newKeys = (): Promise<webcrypto.CryptoKeyPair> =>
+  crypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
 
-const newKey = (): KeyObject => generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
+const validFor = (days: number): { notBefore: Date; notAfter: Date } => ({
+  notBefore: new Date(Date.now() - CLOCK_SKEW_MS),
+  notAfter: new Date(Date.now() + days * DAY_MS),
+});
 
-const publicKeyOf = (key: KeyObject): Buffer =>
-  createPublicKey(key).export({ type: 'spki', format: 'der' });
-
-/**
- * Derives a key identifier from a public key. The derivation must never change, because existing CA
- * certificates contain the result.
- */
-const identifierOf = (key: KeyObject): x509.KeyIdentifier =>
-  new x509.KeyIdentifier(createHash('sha256').update(publicKeyOf(key)).digest().subarray(0, 20));
-
-interface Subject {
-  readonly name: string;
-  readonly key: KeyObject;
-  readonly days: number;
-}
-
-function issue(
-  { name, key, days }: Subject,
-  caKey: KeyObject,
-  extensions: x509.Extension[],
-): Certified {
-  const tbsCertificate = new x509.TBSCertificate({
-    version: x509.Version.v3,
-    // The leading 1 keeps the serial number positive.
-    serialNumber: Uint8Array.of(1, ...randomBytes(15)).buffer,
-    signature: ECDSA_WITH_SHA256,
-    issuer: distinguishedName(CA_NAME),
-    validity: new x509.Validity({
-      notBefore: new Date(Date.now() - CLOCK_SKEW_MS),
-      notAfter: new Date(Date.now() + days * DAY_MS),
-    }),
-    subject: distinguishedName(name),
-    subjectPublicKeyInfo: AsnConvert.parse(publicKeyOf(key), x509.SubjectPublicKeyInfo),
-    extensions: new x509.Extensions(extensions),
-  });
-  const signature = sign('sha256', Buffer.from(AsnConvert.serialize(tbsCertificate)), caKey);
-  const signed = new x509.Certificate({
-    tbsCertificate,
-    signatureAlgorithm: ECDSA_WITH_SHA256,
-    signatureValue: Uint8Array.from(signature).buffer,
-  });
-  return {
-    certificate: new X509Certificate(Buffer.from(AsnConvert.serialize(signed))).toString(),
-    key: key.export({ type: 'pkcs8', format: 'pem' }).toString(),
-  };
-}
+const pemOf = (certificate: X509.X509Certificate, key: webcrypto.CryptoKey): Certified => ({
+  certificate: `${certificate.toString('pem')}\n`,
+  key: KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString(),
+});
 
 /** Creates a certificate authority (CA), which can only sign certificates. */
-export function makeAuthority(): Certified {
-  const key = newKey();
-  const constraints = new x509.BasicConstraints({ cA: true });
-  const usage = new x509.KeyUsage(x509.KeyUsageFlags.keyCertSign);
-  return issue({ name: CA_NAME, key, days: CA_DAYS }, key, [
-    extension(x509.id_ce_basicConstraints, constraints, { critical: true }),
-    extension(x509.id_ce_keyUsage, usage, { critical: true }),
-    extension(x509.id_ce_subjectKeyIdentifier, identifierOf(key)),
-  ]);
+export async function makeAuthority(): Promise<Certified> {
+  const x509 = await library();
+  const keys = await newKeys();
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
+    name: 'CN=holdfast CA',
+    keys,
+    signingAlgorithm: ALGORITHM,
+    ...validFor(CA_DAYS),
+    extensions: [
+      new x509.BasicConstraintsExtension(true, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true),
+      await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
+    ],
+  });
+  return pemOf(certificate, keys.privateKey);
 }
 
 /**
  * Issues a server certificate.
  * @param names IPv4 addresses, or host names in which `*` matches one label
  */
-export function makeCertificate(
+export async function makeCertificate(
   authority: Certified,
   { names, days }: { names: readonly string[]; days: number },
-): Certified {
-  const caKey = createPrivateKey(authority.key);
-  const alternatives = names.map(
-    (name) => new x509.GeneralName(isIPv4(name) ? { iPAddress: name } : { dNSName: name }),
-  );
-  const signer = new x509.AuthorityKeyIdentifier({ keyIdentifier: identifierOf(caKey) });
-  return issue({ name: 'holdfast', key: newKey(), days }, caKey, [
-    extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(alternatives)),
-    extension(x509.id_ce_authorityKeyIdentifier, signer),
-  ]);
+): Promise<Certified> {
+  const x509 = await library();
+  const ca = new x509.X509Certificate(authority.certificate);
+  // OpenSSL finds the issuer by the identifier that its certificate has, however that was derived.
+  const { keyId } = ca.getExtension(x509.SubjectKeyIdentifierExtension) ?? {};
+  const keys = await newKeys();
+  const certificate = await x509.X509CertificateGenerator.create({
+    subject: 'CN=holdfast',
+    issuer: ca.subjectName,
+    publicKey: keys.publicKey,
+    signingKey: createPrivateKey(authority.key).toCryptoKey(ALGORITHM, false, ['sign']),
+    signingAlgorithm: ALGORITHM,
+    ...validFor(days),
+    extensions: [
+      new x509.SubjectAlternativeNameExtension(
+        names.map((value) => ({ type: isIPv4(value) ? 'ip' : 'dns', value })),
+      ),
+      ...(keyId === undefined ? [] : [new x509.AuthorityKeyIdentifierExtension(keyId)]),
+    ],
+  });
+  return pemOf(certificate, keys.privateKey);
 }

@@ -9,9 +9,10 @@ import { readCertificate } from './certificate.ts';
 
 const directory = temporaryDirectory('holdfast-certificate-');
 
-const authority = makeAuthority();
-const issue = (days: number) => makeCertificate(authority, { names: ['localhost'], days });
-const { certificate, key } = issue(30);
+const authority = await makeAuthority();
+const issue = async (days: number) =>
+  await makeCertificate(authority, { names: ['localhost'], days });
+const { certificate, key } = await issue(30);
 const files = { certificate: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
 
 function read(certificateText: string | Buffer, keyText: string | Buffer) {
@@ -30,8 +31,8 @@ test('reads PEM files with a BOM, CRLF, indentation, UTF-16, a reversed chain or
   assert.equal(read(Buffer.from(saved, 'utf16le'), key).pem, expected);
 });
 
-test('explains why an invalid certificate or key is rejected', (t) => {
-  const expired = issue(-0.5);
+test('explains why an invalid certificate or key is rejected', async (t) => {
+  const expired = await issue(-0.5);
   const encrypted = createPrivateKey(key).export({
     type: 'pkcs8',
     format: 'pem',
@@ -42,7 +43,8 @@ test('explains why an invalid certificate or key is rejected', (t) => {
   assert.throws(() => read(certificate, expired.key), /key\.pem does not match/);
   assert.throws(() => read(certificate, encrypted), /key\.pem is encrypted/);
   assert.throws(() => read(certificate, certificate), /no valid PEM private key/);
-  assert.throws(() => read(new X509Certificate(certificate).raw, key), /no PEM certificate/);
+  assert.throws(() => read(new X509Certificate(certificate).raw, key), /Convert DER/);
+  assert.throws(() => read('subject=x', key), /no PEM certificate/);
   assert.throws(() => read(certificate + authority.certificate.slice(0, 99), key), /truncated/);
   assert.throws(() => readCertificate({ ...files, certificate: directory }), /reading .* failed/);
   t.mock.timers.enable({ apis: ['Date'], now: 0 });

@@ -27,6 +27,8 @@ export const dateWarning = (dateProblem: string): string =>
 export const httpsDateWarning = (dateProblem: string): string =>
   `Clients that verify the HTTPS certificate cannot connect: ${dateProblem}.`;
 
+const CONVERT = 'Convert DER with openssl x509, or PKCS #12 with openssl pkcs12';
+
 const refusal = (reason: string, cause?: unknown): Problem =>
   new Problem(`The TLS certificate is not usable: ${reason}.`, { code: 'INVALID_CONFIG', cause });
 
@@ -48,7 +50,8 @@ function orRefuse<T>(step: () => T, reason: (message: string) => string): T {
 const readPem = (path: string): string =>
   orRefuse(
     () => readTextFile(path).replaceAll(/\s*\n\s*/g, '\n'),
-    (message) => `reading ${path} failed (${message}). Check the path and its permissions`,
+    (message) =>
+      `reading ${path} failed (${message}). Check the path and its permissions. ${CONVERT}`,
   );
 
 function readChain(path: string): readonly X509Certificate[] {
@@ -56,10 +59,7 @@ function readChain(path: string): readonly X509Certificate[] {
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*(?:-----END CERTIFICATE-----)?/g);
   if (blocks === null && text.includes('PRIVATE KEY-----'))
     throw refusal(`${path} is a private key, not a certificate. Swap the two files`);
-  if (blocks === null)
-    throw refusal(
-      `${path} contains no PEM certificate. Convert DER with openssl x509, or PKCS #12 with openssl pkcs12`,
-    );
+  if (blocks === null) throw refusal(`${path} contains no PEM certificate. ${CONVERT}`);
   return orRefuse(
     () => blocks.map((block) => new X509Certificate(block)),
     () => `${path} is truncated or damaged. Copy it again`,

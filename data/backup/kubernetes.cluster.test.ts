@@ -10,7 +10,7 @@ import { backupSecret, startS3Pod } from './testing/s3-pod.ts';
 /* Backup and restore with a private CA, a ServiceAccount and arbitrary user IDs. */
 
 const STORE = 'holdfast-backup-store';
-const AUTHORITY = makeAuthority();
+const AUTHORITY = await makeAuthority();
 const ACCOUNT = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'cloud' } };
 const COUNT = 'SELECT COUNT(*), MAX(id) FROM ledger';
 const OPTIONS = `SELECT @@global.sql_mode, @@global.time_zone, @@global.collation_server`;
@@ -52,7 +52,7 @@ async function originAfterRestart(installation: Installation): Promise<string> {
 
 test('a backup restores a dropped table into a new installation, which runs independently of the original installation', async (t) => {
   t.after(() => removeNamespace(STORE));
-  const repository = startS3Pod(STORE, IMAGE, AUTHORITY);
+  const repository = await startS3Pod(STORE, IMAGE, AUTHORITY);
   const old = await install(
     t,
     'backup',

@@ -21,7 +21,7 @@ slowTest(
   { skip: OLD === '' && 'needs the setting HOLDFAST_MYSQL_84_IMAGE', timeout: 1_200_000 },
   async (t) => {
     t.after(() => removeNamespace(STORE));
-    const repository = startS3Pod(STORE, IMAGE);
+    const repository = await startS3Pod(STORE, IMAGE);
     const old = await install(t, 'holdfast-84-backup', `backup.repository=${repository}`);
     await old.untilStatus(
       'A verified backup',

@@ -24,9 +24,10 @@ async function servedName({ context }: ServedCertificate) {
 test('the gateway does not serve a renewed certificate until the key file matches, and warns once about the mismatch', async () => {
   const directory = temporaryDirectory('holdfast-gateway-tls-');
   const files = { certificate: join(directory, 'tls.crt'), key: join(directory, 'tls.key') };
-  const issue = (name: string) => makeCertificate(makeAuthority(), { names: [name], days: 1 });
-  const first = issue('first');
-  const second = issue('second');
+  const issue = async (name: string) =>
+    await makeCertificate(await makeAuthority(), { names: [name], days: 1 });
+  const first = await issue('first');
+  const second = await issue('second');
   const warnings: string[] = [];
   writeFileSync(files.certificate, first.certificate);
   writeFileSync(files.key, first.key);
@@ -49,12 +50,15 @@ test('the gateway does not serve a renewed certificate until the key file matche
 
 test('the gateway starts with an expired certificate, warns of it, and loads its renewal', async () => {
   const file = join(temporaryDirectory('holdfast-gateway-tls-'), 'both.pem');
-  const write = (name: string, days: number) => {
-    const { certificate, key } = makeCertificate(makeAuthority(), { names: [name], days });
+  const write = async (name: string, days: number) => {
+    const { certificate, key } = await makeCertificate(await makeAuthority(), {
+      names: [name],
+      days,
+    });
     writeFileSync(file, certificate + key);
   };
   const warnings: string[] = [];
-  write('expired', -0.5);
+  await write('expired', -0.5);
   const served = new ServedCertificate(
     { certificate: file, key: file },
     { ...SILENT, warn: (_, text) => warnings.push(text) },
@@ -62,9 +66,9 @@ test('the gateway starts with an expired certificate, warns of it, and loads its
   assert.equal(await servedName(served), 'DNS:expired');
   assert.match(warnings.join(), /^Clients that verify .*both\.pem expired at .*Renew it\.$/);
 
-  write('renewed', 1);
+  await write('renewed', 1);
   served.refresh();
-  write('expired-again', -0.5);
+  await write('expired-again', -0.5);
   served.refresh();
   assert.equal(await servedName(served), 'DNS:renewed');
 });

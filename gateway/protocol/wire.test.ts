@@ -16,8 +16,11 @@ import { Wire } from './wire.ts';
 
 const LIMIT = 64 * 2 ** 20;
 const PING = Buffer.of(COM.ping);
-const authority = makeAuthority();
-const { certificate: cert, key } = makeCertificate(authority, { names: ['localhost'], days: 1 });
+const authority = await makeAuthority();
+const { certificate: cert, key } = await makeCertificate(authority, {
+  names: ['localhost'],
+  days: 1,
+});
 const secureContext = createSecureContext({ cert, key });
 
 const commandOf = (length: number, type: number = COM.query): Buffer =>

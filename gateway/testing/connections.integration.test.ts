@@ -37,7 +37,10 @@ const fileOf = (text: string) => () => Readable.from([Buffer.from(text)]);
 const allowFiles = () => bed.asRoot('SET ROLE ALL; SET GLOBAL local_infile = ON');
 
 before(async () => {
-  const { certificate, key } = makeCertificate(makeAuthority(), { names: ['localhost'], days: 1 });
+  const { certificate, key } = await makeCertificate(await makeAuthority(), {
+    names: ['localhost'],
+    days: 1,
+  });
   writeFileSync(ENV.GATEWAY_CERTIFICATE, certificate + key);
   await Promise.all([bed.startGateway(0, ENV), bed.startGateway(1, ENV)]);
 });

@@ -104,8 +104,8 @@ test("the mysql client logs in to a newly started gateway, and can verify the ga
 });
 
 test('`holdfast reload` installs a new TLS certificate in the running gateways, but rejects a certificate without a private key', async () => {
-  const authority = makeAuthority();
-  const { certificate, key } = makeCertificate(authority, { names: ['localhost'], days: 1 });
+  const authority = await makeAuthority();
+  const { certificate, key } = await makeCertificate(authority, { names: ['localhost'], days: 1 });
   const ssl = { ca: authority.certificate, verifyIdentity: false };
   const file = join(directory, 'own.pem');
   const reload = ['reload', ...set(`gateway.tls.certificate=${file}`, 'gateway.graceSeconds=3600')];

@@ -8,9 +8,9 @@ import { ExpiryMonitor } from './monitor.ts';
 import { certificateFile } from './sources.ts';
 
 const DAY_MS = 86_400_000;
-const authority = makeAuthority();
-const issue = (days: number): string =>
-  makeCertificate(authority, { names: ['localhost'], days }).certificate;
+const authority = await makeAuthority();
+const issue = async (days: number): Promise<string> =>
+  (await makeCertificate(authority, { names: ['localhost'], days })).certificate;
 
 function monitored() {
   const path = join(temporaryDirectory('holdfast-expiry-'), 'https.crt');
@@ -28,20 +28,20 @@ function monitored() {
 
 test('records the warning once a day, the expiry at once, and nothing after a renewal', async () => {
   const { path, pollAfter } = monitored();
-  writeFileSync(path, issue(365));
+  writeFileSync(path, await issue(365));
   assert.deepEqual(await pollAfter(334), []);
   assert.deepEqual(await pollAfter(336), ['EXPIRY_NEAR']);
   assert.deepEqual(await pollAfter(336.5), []);
   assert.deepEqual(await pollAfter(337.1), ['EXPIRY_NEAR']);
   assert.deepEqual(await pollAfter(364.9), ['EXPIRY_NEAR']);
   assert.deepEqual(await pollAfter(365.1), ['EXPIRY_PASSED']);
-  writeFileSync(path, issue(730));
+  writeFileSync(path, await issue(730));
   assert.deepEqual(await pollAfter(367), []);
 });
 
 test('keeps the last result of a source that fails, and forgets a certificate that is gone', async () => {
   const { path, monitor, pollAfter } = monitored();
-  writeFileSync(path, issue(1));
+  writeFileSync(path, await issue(1));
   await pollAfter(0);
   rmSync(path);
   mkdirSync(path);

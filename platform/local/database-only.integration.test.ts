@@ -111,8 +111,8 @@ slowTest(
     });
 
     await t.test('with an expired certificate, only clients that verify it fail', async () => {
-      const ca = makeAuthority();
-      const { certificate, key } = makeCertificate(ca, { names: ['localhost'], days: -0.5 });
+      const ca = await makeAuthority();
+      const { certificate, key } = await makeCertificate(ca, { names: ['localhost'], days: -0.5 });
       const file = join(temporaryDirectory('holdfast-expired-'), 'both.pem');
       writeFileSync(file, certificate + key);
       await stack.query("CREATE USER visitor IDENTIFIED BY 'visitor'");

@@ -33,13 +33,13 @@ async function prepare() {
       `edge: { cacheSeconds: 60, tls: { certificate: cert.pem, key: key.pem, port: ${httpsPort} } }\n`,
   );
   write('tokens.txt', FIRST_TOKENS);
-  writePair(issue());
+  writePair(await issue());
   return { local, httpsPort, write, writePair };
 }
 
 test('holdfast start rejects a key of another certificate before it starts any process', async () => {
   const { local, writePair } = await prepare();
-  writePair({ ...issue(), key: issue().key });
+  writePair({ ...(await issue()), key: (await issue()).key });
   const { code, stderr } = await local.run('start');
   assert.notEqual(code, 0);
   assert.match(stderr, /key\.pem does not match .*cert\.pem/);

@@ -21,17 +21,19 @@ slowTest('a stack warns of what expires, and runs afterward', { timeout: 280_000
   const directory = temporaryDirectory('holdfast-expiry-');
   const { basePort, httpPort } = stack.config;
   const https = `https://127.0.0.1:${httpPort + 1}`;
-  const authority = makeAuthority();
-  const write = (name: string, days: number): string => {
+  const authority = await makeAuthority();
+  const write = async (name: string, days: number): Promise<string> => {
     const { certificate, key } =
-      name === 'https' ? issue(days) : makeCertificate(authority, { names: ['localhost'], days });
+      name === 'https'
+        ? await issue(days)
+        : await makeCertificate(authority, { names: ['localhost'], days });
     writeFileSync(join(directory, name), certificate + key);
     return join(directory, name);
   };
   const settings = set(
-    `edge.tls.certificate=${write('https', -0.5)}`,
+    `edge.tls.certificate=${await write('https', -0.5)}`,
     `edge.tls.port=${httpPort + 1}`,
-    `gateway.tls.certificate=${write('gateway', 0.05)}`,
+    `gateway.tls.certificate=${await write('gateway', 0.05)}`,
   );
   const doctor = async (): Promise<string> => {
     const { stdout } = await stack.run('doctor', '--json', ...settings);
@@ -112,8 +114,8 @@ slowTest('a stack warns of what expires, and runs afterward', { timeout: 280_000
   });
 
   await t.test('the remedies end the warnings, without a restart', async () => {
-    write('https', 90);
-    write('gateway', 90);
+    await write('https', 90);
+    await write('gateway', 90);
     await stack.query('ALTER USER stale ACCOUNT LOCK');
     await stack.query("ALTER USER aging IDENTIFIED BY 'renewed'");
     await alertsOn();

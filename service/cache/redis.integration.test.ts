@@ -37,7 +37,7 @@ const ask = (server: Endpoint): Redis => {
   return client.on('error', () => undefined);
 };
 
-renew('localhost');
+await renew('localhost');
 const names = 'sentinel resolve-hostnames yes\nsentinel announce-hostnames yes\n';
 const peers = { master, replicas: [replica], others: [] };
 const texts = {
@@ -142,7 +142,7 @@ test('Redis and Sentinel do not respond to plaintext commands', LIMIT, async () 
 test('Redis keeps existing connections open when it reloads its certificate', LIMIT, async () => {
   const client = ask(master);
   assert.equal(await client.ping(), 'PONG');
-  renew('elsewhere');
+  await renew('elsewhere');
   await client.config('SET', 'tls-cert-file', tls.certificate, 'tls-key-file', tls.key);
   assert.equal(await client.ping(), 'PONG');
   client.disconnect();

@@ -76,11 +76,11 @@ function recordMaintenance(dataDir: string): void {
 }
 
 /** Replaces the gateways' generated certificate with one that was issued a year ago. */
-function backdateCertificate(dataDir: string, { settings }: LocalConfig): void {
+async function backdateCertificate(dataDir: string, { settings }: LocalConfig): Promise<void> {
   rmSync(gatewayCertificate(dataDir, settings).certificate);
   mock.timers.enable({ apis: ['Date'], now: Date.now() - DAYS * DAY_MS });
   try {
-    prepareGatewayTls(dataDir, settings);
+    await prepareGatewayTls(dataDir, settings);
   } finally {
     mock.timers.reset();
   }
@@ -91,5 +91,5 @@ export async function ageFiles(dataDir: string, config: LocalConfig): Promise<vo
   await fillHistories(dataDir);
   fillLogs(dataDir);
   recordMaintenance(dataDir);
-  backdateCertificate(dataDir, config);
+  await backdateCertificate(dataDir, config);
 }

@@ -76,7 +76,7 @@ slowTest(
     const store = `${release.namespace}-store`;
     t.after(() => release.remove());
     t.after(() => removeNamespace(store));
-    const backup = { repository: startS3Pod(store, IMAGE) };
+    const backup = { repository: await startS3Pod(store, IMAGE) };
     createNamespace(release.namespace);
     kubectl(['-n', release.namespace, 'apply', '-f', '-'], [backupSecret()]);
     const withImage = (mysql) => ({ ...SMALL, backup, images: { mysql } });

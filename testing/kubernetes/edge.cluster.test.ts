@@ -44,7 +44,7 @@ slowTest(
       putSecret('https', { 'tls.crt': certificate, 'tls.key': key }, 'edge');
 
     await installation.apply();
-    await setCertificate(issue());
+    await setCertificate(await issue());
     await putSecret('tokens', { tokens: FIRST_TOKENS }, 'web');
     const loaded = (count: number) =>
       waitFor(

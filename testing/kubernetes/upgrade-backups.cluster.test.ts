@@ -52,7 +52,7 @@ slowTest(
   async (t) => {
     const store = 'holdfast-upgrade-store';
     t.after(() => removeNamespace(store));
-    const settings = [...MYSQL_ONLY, `backup.repository=${startS3Pod(store, IMAGE)}`];
+    const settings = [...MYSQL_ONLY, `backup.repository=${await startS3Pod(store, IMAGE)}`];
     const installation = new Installation('holdfast-upgrade-backups', settings, [backupSecret()]);
     await installation.prepare(t);
     await installation.synth([`images.holdfast=${image}`], previous);

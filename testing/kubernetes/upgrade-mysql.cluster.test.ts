@@ -42,7 +42,7 @@ slowTest(
   'upgrades MySQL under load without a failed request, and can restore an earlier backup',
   OPTIONS,
   async (t) => {
-    const repository = startS3Pod(STORE, IMAGE);
+    const repository = await startS3Pod(STORE, IMAGE);
     t.after(() => removeNamespace(STORE));
     const old = await install(t, [`images.mysql=${OLD}`, `backup.repository=${repository}`]);
     const at = await old.test.upgradeUnderLoad(OLD);
@@ -72,7 +72,7 @@ slowTest(
   'applying a manifest with a MySQL 9.7 image leaves the members on 8.4; upgrade-mysql then upgrades them, even if the reconciler is killed at each step',
   OPTIONS,
   async (t) => {
-    const backups = `backup.repository=${startS3Pod(STORE, IMAGE)}`;
+    const backups = `backup.repository=${await startS3Pod(STORE, IMAGE)}`;
     t.after(() => removeNamespace(STORE));
     const { test, installation } = await install(t, [
       `images.mysql=${OLD}`,

@@ -220,7 +220,7 @@ test(
     ]);
     assert.doesNotMatch(await assertRemedied(source, source.login), /Cannot create/);
     await assert.rejects(
-      report({ ...source.login, ca: makeAuthority().certificate }),
+      report({ ...source.login, ca: (await makeAuthority()).certificate }),
       /No password was sent. Enable TLS/,
     );
   },
@@ -315,7 +315,7 @@ test('reports a wrong password, a closed port, an unresponsive server and a serv
 
 test("verifies the source's certificate, and also its host name unless MySQL generated the certificate", async () => {
   const file = (name: string): string => join(cluster.directory, 'data', name);
-  const authority = makeAuthority();
+  const authority = await makeAuthority();
   const ca = authority.certificate;
   const refused = /No password was sent. Use the CA/;
   assert.match((await report({})).text, /warning: .*not verified/);
@@ -329,7 +329,7 @@ test("verifies the source's certificate, and also its host name unless MySQL gen
     ['localhost', '127.0.0.1'],
     ['127.0.0.1', 'localhost'],
   ] as const) {
-    const { certificate, key } = makeCertificate(authority, { names: [name], days: 1 });
+    const { certificate, key } = await makeCertificate(authority, { names: [name], days: 1 });
     writeFileSync(file('ca.pem'), ca);
     writeFileSync(file('server-cert.pem'), certificate);
     writeFileSync(file('server-key.pem'), key);

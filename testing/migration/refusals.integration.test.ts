@@ -12,7 +12,7 @@ import { renew, tls } from '../harness/certificate.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
 import { startStack, TestBed } from './fixtures/test-bed.ts';
 
-renew('localhost');
+await renew('localhost');
 const [stack, source] = await Promise.all([
   startStack(2),
   startPlainServer({ options: [`--ssl-cert=${tls.certificate}`, `--ssl-key=${tls.key}`] }),
@@ -73,7 +73,7 @@ test('refuses a source that is down or frozen', async (t) => {
 
 test('refuses a source whose certificate is from another CA or for another host', async () => {
   const named = bed.url.replace('127.0.0.1', 'localhost');
-  const other = fileWith('other.crt', makeAuthority().certificate);
+  const other = fileWith('other.crt', (await makeAuthority()).certificate);
   await assertRefused(/certificate/, 'start', named, '--ca-file', other);
   await assertRefused(/certificate/, 'start', bed.url, '--ca-file', tls.ca);
 });

@@ -42,7 +42,10 @@ test(
   { skip: NEEDS_ROOT || VIRTUAL_IP.skip },
   async (t) => {
     t.after(() => removeNamespace(STORE));
-    const settings = [...VIRTUAL_IP.settings, `backup.repository=${startS3Pod(STORE, IMAGE)}`];
+    const settings = [
+      ...VIRTUAL_IP.settings,
+      `backup.repository=${await startS3Pod(STORE, IMAGE)}`,
+    ];
     const installation = new Installation(NAMESPACE, settings, [backupSecret()]);
     await installation.install(t);
     await installation.firstWrite(VIRTUAL_IP.url);

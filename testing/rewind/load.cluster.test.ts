@@ -27,8 +27,8 @@ const queryOn =
 
 test('a failed primary always rejoins without being cloned', OPTIONS, async (t) => {
   t.after(() => removeNamespace(STORE));
-  const authority = makeAuthority();
-  const repository = startS3Pod(STORE, IMAGE, authority);
+  const authority = await makeAuthority();
+  const repository = await startS3Pod(STORE, IMAGE, authority);
   const install = async (namespace: string, ...settings: readonly string[]) => {
     const created = new Installation(namespace, settings, [backupSecret(authority)]);
     await created.install(t);

@@ -16,7 +16,7 @@ import { ShardedInstallation, readStatus } from './fixtures/on-kubernetes.ts';
 const LIMIT = { timeout: 1_800_000 };
 const SLOW = { timeoutMs: 600_000 };
 const STORE = 'shards-two-store';
-const repository = startS3Pod(STORE, IMAGE);
+const repository = await startS3Pod(STORE, IMAGE);
 const live = new ShardedInstallation(
   'shards-two',
   'mysql.shards=2',

@@ -36,9 +36,9 @@ import { type TestMember, startMembers, testPrograms } from '../harness/servers.
 
 const LIMIT = { timeout: 60_000 };
 const HOST = 'localhost';
-const authority = makeAuthority();
+const authority = await makeAuthority();
 const { certificate: ca } = authority;
-const own = makeCertificate(authority, { names: [HOST], days: 1 });
+const own = await makeCertificate(authority, { names: [HOST], days: 1 });
 const directory = temporaryDirectory('holdfast-downgrade-');
 
 function write(name: string, text: string): string {

@@ -81,7 +81,7 @@ export class Servers {
     ]);
     await stock.root.query(`CREATE USER ${SHOP.user} IDENTIFIED BY '${SHOP.password}'; ${GRANTS}`);
     await bed.asRoot(`DROP DATABASE ${SHOP.database}; ${GRANTS}`);
-    renew('localhost');
+    await renew('localhost');
     await bed.startGateway(0, {
       GATEWAY_CERTIFICATE: tls.certificate,
       GATEWAY_KEY: tls.key,

@@ -13,7 +13,7 @@ import { encryptionBy } from './encryption.ts';
 const LIMIT = { timeout: 30_000 };
 const REFUSED = { name: 'TlsRequired', code: 'HOLDFAST_TLS_REQUIRED' };
 
-renew('localhost');
+await renew('localhost');
 const clusters = await Promise.all(
   [{}, { tls }].map((settings) => startMembers({ count: 1, settings })),
 );
@@ -42,7 +42,10 @@ test('connects with TLS, and rejects a certificate from another CA', LIMIT, asyn
   const session = await open(secure, 'localhost', authority.certificate);
   assert.match(String(await cipher(session)), /^TLS_AES/);
   session.destroy();
-  await assert.rejects(open(secure, 'localhost', makeAuthority().certificate), /certificate/);
+  await assert.rejects(
+    open(secure, 'localhost', (await makeAuthority()).certificate),
+    /certificate/,
+  );
 });
 
 test('refuses a member without TLS', LIMIT, async () => {
@@ -69,7 +72,7 @@ test('an idle TLS session detects that its member was killed', LIMIT, async () =
 
 test('reloading the certificate keeps connections open and creates no GTID', LIMIT, async () => {
   const session = await open(secure, 'localhost', authority.certificate);
-  renew('elsewhere');
+  await renew('elsewhere');
   await session.send('ALTER INSTANCE RELOAD TLS');
   assert.match(String(await cipher(session)), /^TLS_AES/);
   assert.equal((await session.ask('SELECT @@gtid_executed AS executed'))?.['executed'], '');
@@ -83,11 +86,11 @@ slowTest(
   'a member starts with an expired certificate, and a reload replaces it',
   { timeout: 90_000 },
   async () => {
-    renew('localhost', -0.5);
+    await renew('localhost', -0.5);
     await secure.kill('SIGKILL');
     await secure.start();
     await assert.rejects(open(secure, 'localhost', authority.certificate), /has expired/);
-    renew('localhost');
+    await renew('localhost');
     const root = await secure.connectAsRoot();
     await root.query('ALTER INSTANCE RELOAD TLS').finally(() => root.destroy());
     (await open(secure, 'localhost', authority.certificate)).destroy();

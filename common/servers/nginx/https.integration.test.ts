@@ -21,7 +21,7 @@ const install = ({ certificate, key }: Certified) =>
   new CertificateStore(directory).install({ pem: certificate + key, summary: '' });
 
 async function start() {
-  install(issue());
+  install(await issue());
   const upstream = await startUpstream();
   const [port = 0] = await freePorts(1);
   const tls = { port, store: directory, nginxVersion: (await testPrograms()).nginx.version };
@@ -50,7 +50,7 @@ test('no handshake fails while the certificate and its key are replaced 100 time
   const end = await startHttpsLoad([url, url], {}, 0);
   const stale: number[] = [];
   for (let round = 0; round < 100; round += 1) {
-    const next = issue();
+    const next = await issue();
     install(next);
     if ((await overHttp1(url)).serial !== serialOf(next)) stale.push(round);
     await sleep(5);

@@ -23,9 +23,9 @@ const HEARTBEATS = `SELECT COUNT_RECEIVED_HEARTBEATS FROM performance_schema.rep
 const syncsOf = async (port: number): Promise<number> =>
   ((await (await fetch(`http://127.0.0.1:${port}/status`)).json()) as SyncProxyReport).syncs;
 
-function writeCertificates(directory: string) {
-  const authority = makeAuthority();
-  const { certificate, key } = makeCertificate(authority, { names: ['localhost'], days: 1 });
+async function writeCertificates(directory: string) {
+  const authority = await makeAuthority();
+  const { certificate, key } = await makeCertificate(authority, { names: ['localhost'], days: 1 });
   const write = (name: string, pem: string): string => {
     writeFileSync(join(directory, name), pem);
     return join(directory, name);
@@ -42,7 +42,7 @@ async function commitBesideBacklog(t: TestContext, channel: string, commits: num
   const directory = temporaryDirectory('acknowledgments-');
   const disk = await DiskFaults.build(directory);
   Object.assign(process.env, disk.env);
-  const cluster = await startCluster(3, { tls: writeCertificates(directory) });
+  const cluster = await startCluster(3, { tls: await writeCertificates(directory) });
   t.after(() => cluster.stop());
   await openReplication(cluster.members);
   const { port } = cluster.proxies[1] ?? assert.fail();

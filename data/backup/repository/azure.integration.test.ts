@@ -12,7 +12,7 @@ import { Repository } from './repository.ts';
 /* Runs restic against a server that fails every request in the way of Azure Blob Storage. */
 
 const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
-renew('localhost');
+await renew('localhost');
 
 for (const [status, code, how] of [
   [403, 'AuthorizationPermissionMismatch', 'is permanent'],

@@ -12,9 +12,13 @@ const PORT = 9000;
  * @param authority the CA that signs the server's certificate; omit it for plain HTTP
  * @returns the location of a backup repository
  */
-export function startS3Pod(namespace: string, image: string, authority?: Certified): string {
+export async function startS3Pod(
+  namespace: string,
+  image: string,
+  authority?: Certified,
+): Promise<string> {
   const host = `store.${namespace}.svc.cluster.local`;
-  const tls = authority && makeCertificate(authority, { names: [host], days: 2 });
+  const tls = authority && (await makeCertificate(authority, { names: [host], days: 2 }));
   const start = tls
     ? `s3.startS3().then(({ server }) => require('node:https')
         .createServer(${JSON.stringify({ cert: tls.certificate, key: tls.key })})

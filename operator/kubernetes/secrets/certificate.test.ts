@@ -7,7 +7,7 @@ const MYSQL = ['*.mysql', 'mysql-primary'];
 const NAMES = { mysql: MYSQL, redis: ['redis-0'] };
 const DAY_MS = 86_400_000;
 const now = Date.now();
-const first = planCertificates({}, NAMES, now);
+const first = await planCertificates({}, NAMES, now);
 const later = (days: number): number => now + days * DAY_MS;
 
 test('an empty Secret gets a CA, and a certificate for each server', () => {
@@ -29,16 +29,16 @@ test('an empty Secret gets a CA, and a certificate for each server', () => {
   }
 });
 
-test('a certificate is renewed by the same CA 180 days before it expires', () => {
-  assert.deepEqual(planCertificates(first, NAMES, later(184)), {});
-  const second = planCertificates(first, NAMES, later(186));
+test('a certificate is renewed by the same CA 180 days before it expires', async () => {
+  assert.deepEqual(await planCertificates(first, NAMES, later(184)), {});
+  const second = await planCertificates(first, NAMES, later(186));
   assert.equal(second['ca.crt'], first['ca.crt']);
   assert.notEqual(second['tls.crt'], first['tls.crt']);
 });
 
-test('a TLS Secret from an earlier release keeps its CA and MySQL certificate, and gains the missing Redis certificate', () => {
-  const old = planCertificates({}, { mysql: MYSQL }, now);
-  const next = planCertificates(old, NAMES, now);
+test('a TLS Secret from an earlier release keeps its CA and MySQL certificate, and gains the missing Redis certificate', async () => {
+  const old = await planCertificates({}, { mysql: MYSQL }, now);
+  const next = await planCertificates(old, NAMES, now);
   assert.deepEqual(Object.keys(next).sort(), ['ca.crt', 'ca.key', 'redis.crt', 'redis.key']);
   assert.equal(next['ca.crt'], old['ca.crt']);
 });
@@ -50,14 +50,14 @@ for (const [what, change] of [
   [
     'is of another authority',
     {
-      stored: { ...first, 'tls.crt': planCertificates({}, NAMES, now)['tls.crt'] ?? '' },
+      stored: { ...first, 'tls.crt': (await planCertificates({}, NAMES, now))['tls.crt'] ?? '' },
     },
   ],
 ] as const) {
-  test(`a certificate that ${what} is replaced`, () => {
+  test(`a certificate that ${what} is replaced`, async () => {
     const { stored = first, names = NAMES } = { stored: undefined, names: undefined, ...change };
-    const next = planCertificates(stored, names, now);
+    const next = await planCertificates(stored, names, now);
     assert.equal(next['ca.crt'], first['ca.crt']);
-    assert.deepEqual(planCertificates({ ...stored, ...next }, names, now), {});
+    assert.deepEqual(await planCertificates({ ...stored, ...next }, names, now), {});
   });
 }

@@ -50,7 +50,11 @@ function isGood(
  * @param now ms since 1970
  * @returns no entries when all certificates are still good
  */
-export function planCertificates(stored: Values, servers: Names, now: number): Values {
+export async function planCertificates(
+  stored: Values,
+  servers: Names,
+  now: number,
+): Promise<Values> {
   const lacking = (Object.entries(servers) as [CertifiedServer, readonly string[]][]).filter(
     ([server, names]) => !isGood(stored, server, { names, now }),
   );
@@ -58,16 +62,14 @@ export function planCertificates(stored: Values, servers: Names, now: number): V
   const hasAuthority = (stored[ca] ?? '') !== '' && (stored[caKey] ?? '') !== '';
   const authority = hasAuthority
     ? { certificate: stored[ca] ?? '', key: stored[caKey] ?? '' }
-    : makeAuthority();
-  const made = lacking.flatMap(([server, names]) => {
-    const own = makeCertificate(authority, { names, days: VALID_DAYS });
-    const { certificate, key } = CERTIFIED[server];
-    return [
-      [certificate, own.certificate],
-      [key, own.key],
-    ];
-  });
-  return { [ca]: authority.certificate, [caKey]: authority.key, ...Object.fromEntries(made) };
+    : await makeAuthority();
+  const entries: Record<string, string> = { [ca]: authority.certificate, [caKey]: authority.key };
+  for (const [server, names] of lacking) {
+    const { certificate, key } = await makeCertificate(authority, { names, days: VALID_DAYS });
+    entries[CERTIFIED[server].certificate] = certificate;
+    entries[CERTIFIED[server].key] = key;
+  }
+  return entries;
 }
 
 /** Issues and renews the servers' TLS certificates, and stores them in a Secret. */
@@ -107,7 +109,7 @@ export class CertificateReconciler {
     const { name } = CERTIFICATE_SECRET;
     const found = await readSecret(this.#api, `${this.#path}/${name}`);
     const stored = { ...this.#authority, ...found?.values };
-    const add = planCertificates(stored, this.#names, Date.now());
+    const add = await planCertificates(stored, this.#names, Date.now());
     const changed = Object.keys(add).length > 0;
     const values = { ...stored, ...add };
     if (changed) await writeSecret(this.#api, this.#path, { name, found, values });

@@ -56,7 +56,10 @@ export function checkOwnCertificate(settings: Settings): void {
  * @returns a warning if the user's certificate is outside its validity period
  * @throws Problem
  */
-export function prepareGatewayTls(dataDir: string, settings: Settings): string | undefined {
+export async function prepareGatewayTls(
+  dataDir: string,
+  settings: Settings,
+): Promise<string | undefined> {
   if (settings.gateway.replicas === 0) return undefined;
   const files = gatewayCertificate(dataDir, settings);
   const caFile = gatewayCaFile(dataDir, settings);
@@ -64,14 +67,14 @@ export function prepareGatewayTls(dataDir: string, settings: Settings): string |
     const { dateProblem } = readCertificateOfAnyDate(files);
     return dateProblem && dateWarning(dateProblem);
   }
-  if (!existsSync(caFile) || !isUsable(files)) generate(dataDir, caFile, files.certificate);
+  if (!existsSync(caFile) || !isUsable(files)) await generate(dataDir, caFile, files.certificate);
   return undefined;
 }
 
-function generate(dataDir: string, caFile: string, serverFile: string): void {
-  const ca = makeAuthority();
+async function generate(dataDir: string, caFile: string, serverFile: string): Promise<void> {
+  const ca = await makeAuthority();
   const names = ['localhost', LOOPBACK];
-  const { certificate, key } = makeCertificate(ca, { names, days: VALID_DAYS });
+  const { certificate, key } = await makeCertificate(ca, { names, days: VALID_DAYS });
   try {
     mkdirSync(join(dataDir, DIRECTORY), { recursive: true, mode: 0o700 });
     // Delete the old certificate before writing the new CA. An interruption then never leaves a

@@ -63,7 +63,7 @@ export async function bringUp(options: BringUp): Promise<Stack> {
       ? undefined
       : await prepareEdge(dataDir, config.settings);
     await checkGateway(config.settings);
-    const tlsWarning = prepareGatewayTls(dataDir, config.settings);
+    const tlsWarning = await prepareGatewayTls(dataDir, config.settings);
     for (const warning of [httpsWarning, tlsWarning])
       if (warning !== undefined) stack.warnings.push(`Warning: ${warning}`);
     await stack.open();

@@ -107,7 +107,7 @@ export async function reloadedParts(
   if (backupMode(config.settings) === 'configured')
     await findRestic({ cacheDir: CACHE_DIR, report: () => {} });
   checkOwnCertificate(config.settings);
-  prepareGatewayTls(parts.dataDir, config.settings);
+  await prepareGatewayTls(parts.dataDir, config.settings);
   if (!config.settings.databaseOnly)
     await prepareEdge(parts.dataDir, config.settings, parts.config.settings);
   if (changed.length > 0) send({ step: `changed: ${changed.join(', ')}` });

@@ -10,12 +10,12 @@ import {
   makeCertificate,
 } from '../../../common/security/certificate.ts';
 
-const AUTHORITY = makeAuthority();
+const AUTHORITY = await makeAuthority();
 const TRUST = { ca: AUTHORITY.certificate, servername: 'localhost' };
 
 /** A certificate for localhost that these clients trust. */
-export const issue = (days = 30): Certified =>
-  makeCertificate(AUTHORITY, { names: ['localhost'], days });
+export const issue = async (days = 30): Promise<Certified> =>
+  await makeCertificate(AUTHORITY, { names: ['localhost'], days });
 
 export const serialOf = ({ certificate }: Certified): string =>
   new X509Certificate(certificate).serialNumber;

@@ -38,10 +38,10 @@ export async function replaceCertificateUnderLoad(stack: SecuredStack): Promise<
   const served = (): Promise<readonly string[]> =>
     Promise.all(stack.httpsUrls.map(async (url) => (await overHttp1(url)).serial));
   const first = await served();
-  const renewed = issue();
+  const renewed = await issue();
   const end = await startHttpsLoad(stack.httpsUrls, bearer(OTHER));
   try {
-    await stack.setCertificate({ certificate: renewed.certificate, key: issue().key });
+    await stack.setCertificate({ certificate: renewed.certificate, key: (await issue()).key });
     const isRejected = async (): Promise<boolean> =>
       /does not match.*stays in use/.test(await stack.logs());
     await waitFor('the warning', isRejected, stack.patienceMs, 500);
