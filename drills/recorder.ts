@@ -1,7 +1,7 @@
 import type { Platform } from '../dashboard/server/platforms/platform.ts';
 import type { Recording } from '../dashboard/server/recording.ts';
-import { WatchedStack } from '../dashboard/server/stack.ts';
 import type { EdgeFault } from '../dashboard/server/test-load.ts';
+import { WatchedStack } from '../dashboard/server/watched-stack.ts';
 import type { Notes } from './api/history/record-requests.ts';
 import { NOTHING_FOUND, type Findings } from './api/live/messages.ts';
 import { Traffic } from './api/live/traffic.ts';

@@ -7,7 +7,7 @@ import { settingsFrom, type Settings } from '../../common/config/settings.ts';
 import { CACHE_DIR } from '../../common/paths.ts';
 import { argvOf, run, RunError } from '../../common/system/run.ts';
 import { findPrometheus } from '../../platform/local/programs/programs.ts';
-import { localScrapeConfig } from '../../platform/local/scrape.ts';
+import { localScrapeConfig } from '../../platform/local/scrape-config.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { ruleFile } from './rules.ts';

@@ -5,7 +5,7 @@ import { WORK_DIR } from '../../common/paths.ts';
 import { builtInToken } from '../../common/security/api-token.ts';
 import { print } from '../../common/terminal/command.ts';
 import { openDashboard, type OpenDashboard } from '../../dashboard/server/open.ts';
-import { OnKubernetes } from '../../dashboard/server/platforms/on-kubernetes.ts';
+import { OnKubernetes } from '../../dashboard/server/platforms/kubernetes.ts';
 import type { LoadData } from '../../dashboard/server/test-load.ts';
 import type { Cuts } from '../../platform/kubernetes/partitions.ts';
 import type { InstalledStack } from '../../platform/kubernetes/status/installed-stack.ts';

@@ -4,18 +4,15 @@ import { EXIT, print, UsageError, type Where } from '../../common/terminal/comma
 import { plainProgress } from '../../common/terminal/progress.ts';
 import { targetOf } from '../../data/backup/repository/catalog.ts';
 import type { Cluster, Root } from '../../data/import/cluster.ts';
+import { Existing } from '../../data/import/collisions.ts';
 import { cleanUp } from '../../data/import/connect.ts';
 import { DumpFile } from '../../data/import/dump/file.ts';
-import { Existing } from '../../data/import/existing.ts';
 import { Import } from '../../data/import/import.ts';
 import { storesLowerCaseNames } from '../../data/import/name-case.ts';
 import { check, Plan } from '../../data/import/plan.ts';
 import { asRootOnPrimary } from '../../data/import/primary.ts';
-import { brokenKeys, missingDefiners } from '../../platform/maintenance/restore/references.ts';
-import {
-  type ExportRequest,
-  UNREPLICATED_VARIABLES,
-} from '../../platform/maintenance/restore/request.ts';
+import { brokenKeys, missingDefiners } from '../../data/table-restore/references.ts';
+import { type ExportRequest, UNREPLICATED_VARIABLES } from '../../data/table-restore/request.ts';
 import { importTarget } from '../database/adapters.ts';
 import { transferToOwners } from '../database/import-owners.ts';
 import { contents, counted, interruption } from '../database/import.ts';

@@ -4,7 +4,7 @@ import { ruleFile } from '../../charts-ts/monitoring/rules.ts';
 import { kubernetesScrapeConfig } from '../../charts-ts/monitoring/scrape.ts';
 import { loadSettings, printWarnings, type Sources } from '../../common/config/load.ts';
 import { EXIT, UsageError, type Where } from '../../common/terminal/command.ts';
-import { localScrapeConfig } from '../../platform/local/scrape.ts';
+import { localScrapeConfig } from '../../platform/local/scrape-config.ts';
 import { storedShards } from '../../platform/local/shards/paths.ts';
 import { loadLocalConfig } from '../../platform/local/stack/config.ts';
 import { withScaledCounts } from '../../platform/local/stack/scaled-counts.ts';

@@ -14,9 +14,9 @@ export const PROGRAMS = {
   service: 'service/main.ts',
   'migrate-schema': 'service/migrate.ts',
   backup: 'data/backup/main.ts',
-  'backup-command': 'data/backup/in-pod.ts',
-  'restore-volume': 'data/backup/first-data.ts',
-  'export-backup': 'platform/maintenance/restore/export-process.ts',
+  'backup-command': 'data/backup/commands/in-pod.ts',
+  'restore-volume': 'data/backup/restore/restore-volume.ts',
+  'export-backup': 'data/table-restore/export-process.ts',
   maintenance: 'platform/kubernetes/maintenance-process.ts',
   controller: 'platform/kubernetes/controller-process.ts',
 } as const;

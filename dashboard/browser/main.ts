@@ -1,14 +1,14 @@
 /*
  * The dashboard's browser entry point. It reads the server's events (`stream.ts`), keeps the latest
- * of each kind (`received.ts`), draws them (`picture.ts`), and sends clicks as commands.
+ * of each kind (`received.ts`), draws them (`draw.ts`), and sends clicks as commands.
  */
 
 import type { Load, DashboardEvent, Details, Order, Scenario } from '../protocol.ts';
 import { offer } from './actions.ts';
 import { confirm } from './confirmation.ts';
+import { draw, refuse } from './draw.ts';
 import { all, byId, isUpright, loadInputs } from './elements.ts';
 import { followListings } from './listings.ts';
-import { draw, refuse } from './picture.ts';
 import { Received } from './received.ts';
 import { listen, read, send } from './stream.ts';
 import { markNews, record } from './timeline.ts';

@@ -1,9 +1,9 @@
 /*
  * The dashboard shows a running stack in the browser, and lets the user inject faults into it.
  *
- * - `server/` polls the stack (`stack.ts`) through a platform adapter (`local.ts`,
- *   `on-kubernetes.ts`), and serves events and commands over HTTP (`server.ts`). `test-load.ts` runs
- *   the test clients of `drills/api/live/`. `live.ts` connects these modules.
+ * - `server/` polls the stack (`watched-stack.ts`) through a platform adapter (`local.ts`,
+ *   `kubernetes.ts`), and serves events and commands over HTTP (`server.ts`). `test-load.ts` runs
+ *   the test clients of `drills/api/live/`. `live-backend.ts` connects these modules.
  * - `server/http/server.ts` decides who gets what, and `server/access/public.ts` lists what needs no key.
  * - `server/view.ts` and `server/log.ts` arrange what `holdfast status` and `holdfast events` show.
  *   The dashboard has no opinion of its own: to change what it says, change `platform/status/`.
@@ -11,7 +11,7 @@
  */
 
 import { serveDashboard } from './http/server.ts';
-import { LiveBackend, type LiveOptions } from './live.ts';
+import { LiveBackend, type LiveOptions } from './live-backend.ts';
 
 /** A running dashboard server. */
 export interface OpenDashboard {

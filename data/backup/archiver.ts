@@ -9,8 +9,8 @@ import { printable } from '../../common/terminal/printable.ts';
 import { Archive } from './binlogs/archive.ts';
 import { Follower } from './binlogs/follow.ts';
 import { type BackupEventCode, type Part, PART_EVENTS } from './events.ts';
+import { Retries } from './full/backoff.ts';
 import { type CopyOptions, makeCopy } from './full/copy.ts';
-import { Retries } from './full/retries.ts';
 import type { Access } from './members/members.ts';
 import {
   type Copy,

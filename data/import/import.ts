@@ -1,6 +1,6 @@
 /*
  * Imports an SQL dump. dump/ parses the file, and plan.ts validates it without a server. This file
- * then checks for conflicts (existing.ts), loads the rows into staging databases (load.ts), tests
+ * then checks for conflicts (collisions.ts), loads the rows into staging databases (load.ts), tests
  * the stored objects there (rehearse.ts), and moves the tables into place with one atomic RENAME
  * (publish.ts). primary.ts retries on the new primary after a failover.
  */
@@ -8,11 +8,11 @@
 import { Problem } from '../../common/errors/problem.ts';
 import type { Progress } from '../../common/terminal/progress.ts';
 import { type Cluster, type ImportMember, rootOn } from './cluster.ts';
+import { checkChildren, checkCollisions, Existing } from './collisions.ts';
 import { anotherImport, cleanUp, connect, type Connected } from './connect.ts';
 import type { DumpFile } from './dump/file.ts';
 import type { PrimaryLost } from './errors.ts';
-import { checkChildren, checkCollisions, Existing } from './existing.ts';
-import { inherit } from './inherit.ts';
+import { inherit } from './inherited-objects.ts';
 import { Loader } from './load.ts';
 import type { Plan } from './plan.ts';
 import { onPrimary } from './primary.ts';

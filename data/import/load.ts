@@ -10,7 +10,7 @@ import { mayHaveQuery, type Step, StepReader, type TableStep } from './dump/step
 import { readAlter, readCreate, type Reference } from './dump/tables.ts';
 import { IN_PLACE, Refusal, SqlError } from './errors.ts';
 import type { DumpSession } from './session.ts';
-import { queryEdits, stagedDefinition } from './staged.ts';
+import { queryEdits, stagedDefinition } from './staged-sql.ts';
 import { Transactions } from './transactions.ts';
 import { checkWarnings, NO_PARENT, WRONG_ENCODING } from './warnings.ts';
 import type { Workspace } from './workspace.ts';

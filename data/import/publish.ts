@@ -1,8 +1,8 @@
 import { type Edit, edited } from '../../common/sql/dump-tokens.ts';
 import { literal, qualified, quoted } from '../../common/sql/quote.ts';
+import { isBookkeeping, refuseCollisions } from './collisions.ts';
 import { onTable, requalified, type StoredObject } from './dump/objects.ts';
 import { Refusal, SqlError } from './errors.ts';
-import { isBookkeeping, refuseCollisions } from './existing.ts';
 import { isReplaceable } from './plan.ts';
 import { databaseOf } from './rehearse.ts';
 import type { DumpSession } from './session.ts';

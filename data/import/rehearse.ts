@@ -1,8 +1,8 @@
 import { storedName } from '../../common/mysql/stored-names.ts';
 import { literal, qualified } from '../../common/sql/quote.ts';
+import type { Existing } from './collisions.ts';
 import { namesIn, type QualifiedName, requalified, type StoredObject } from './dump/objects.ts';
 import { Refusal, SqlError } from './errors.ts';
-import type { Existing } from './existing.ts';
 import type { DatabasePlan, Plan } from './plan.ts';
 import type { DumpSession } from './session.ts';
 import type { Workspace } from './workspace.ts';

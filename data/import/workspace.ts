@@ -4,7 +4,7 @@ import { DATABASE, OPERATOR_DATABASE, USERS } from '../../common/names.ts';
 import { newSecret } from '../../common/security/secrets.ts';
 import { qualified, quoted } from '../../common/sql/quote.ts';
 import type { Root } from './cluster.ts';
-import type { Existing } from './existing.ts';
+import type { Existing } from './collisions.ts';
 import type { DatabasePlan, Plan } from './plan.ts';
 import type { Login } from './session.ts';
 

@@ -12,7 +12,7 @@ import { applierOn } from './access/applier.ts';
 import { copy } from './copy/copy.ts';
 import { APPLY_LOCK, type Cursor } from './cursor.ts';
 import { beginPeriod } from './cutover/audit.ts';
-import { kill, record, type Row, type Sides } from './cutover/control.ts';
+import { kill, record, type Row, type Sides } from './cutover/control-lock.ts';
 import { monitor } from './cutover/monitor.ts';
 import { briefly, Superseded, watched } from './cutover/watch.ts';
 import { Broken, Refused, Rejected } from './errors.ts';

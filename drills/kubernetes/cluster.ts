@@ -4,7 +4,7 @@ import { podNames, PORTS, WORKLOADS } from '../../common/deployment/kubernetes.t
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import type { TlsPeer } from '../../common/mysql-client/connections/encryption.ts';
 import { USERS } from '../../common/names.ts';
-import { OnKubernetes } from '../../dashboard/server/platforms/on-kubernetes.ts';
+import { OnKubernetes } from '../../dashboard/server/platforms/kubernetes.ts';
 import type { Platform } from '../../dashboard/server/platforms/platform.ts';
 import type { EdgeFault } from '../../dashboard/server/test-load.ts';
 import type { OperatorView } from '../../operator/view.ts';

@@ -12,7 +12,7 @@ import type { Figures } from '../../drills/api/load/requests.ts';
 import { Disks } from '../../drills/harness/disks.ts';
 import { OwnStack } from '../../drills/stack/temporary-stack.ts';
 import { underLoad } from '../../drills/testing/under-load.ts';
-import { localScrapeConfig } from '../../platform/local/scrape.ts';
+import { localScrapeConfig } from '../../platform/local/scrape-config.ts';
 import { startPrometheus, type Prometheus } from '../fixtures/prometheus.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import { slowTest } from '../tiers.ts';

@@ -2,8 +2,8 @@ import { PORTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import type { Pod } from '../../../platform/kubernetes/objects.ts';
 import type { InstalledStack } from '../../../platform/kubernetes/status/installed-stack.ts';
 import { metricsAt } from '../gateway-metrics.ts';
-import { startOf, type Slot } from '../slots.ts';
 import type { SeenGateway } from './platform.ts';
+import { startOf, type Slot } from './pod-slots.ts';
 
 /**
  * Polls gateway pods through port forwarding, which the network policies do not restrict.

@@ -8,8 +8,8 @@ import {
   run,
 } from '../../../common/system/run.ts';
 import { printable } from '../../../common/terminal/printable.ts';
+import { Retries } from './failed-requests.ts';
 import { explained, isRefusal, NO_BUCKET } from './restic-errors.ts';
-import { Retries } from './retries.ts';
 
 export interface RepositoryOptions {
   readonly restic: Program;

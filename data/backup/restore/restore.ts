@@ -45,7 +45,7 @@ import { keepOptions, type RestoredOptions } from './restored-options.ts';
 
 /*
  * Plans and performs a restore. It is called from platform/local/backup/restore.ts locally, and
- * from first-data.ts on Kubernetes.
+ * from restore-volume.ts on Kubernetes.
  */
 
 /** A recovery target, and the backups that were found to cover it. */

@@ -9,10 +9,15 @@ import { accountsChecksum, type Catalog, nameOf, readCatalog } from './accounts.
 import { lockedAdministrators } from './administrators.ts';
 import { closeCluster, closeSource, disconnect, setLock } from './close.ts';
 import { enabledEvents, pauseEvents, resumeEvents } from './events.ts';
-import { indirectWriters } from './indirect.ts';
+import { indirectWriters } from './indirect-writes.ts';
 import { ACCESS, Ledger, lockAccounts, openBounded, type Target } from './ledger.ts';
+import {
+  administratorWrites,
+  sharedAmong,
+  unclosableOnSource,
+  writersIn,
+} from './remaining-writers.ts';
 import { NO_SUCH_OBJECT, synchronizeCluster, synchronizeSource } from './synchronize.ts';
-import { administratorWrites, sharedAmong, unclosableOnSource, writersIn } from './unclosable.ts';
 
 /*
  * Controls whether applications can write to the source server or to the cluster, the two sides of

@@ -12,10 +12,10 @@ import {
   type Catalog,
 } from './accounts.ts';
 import { isAdministrator } from './administrators.ts';
-import { indirectWriters } from './indirect.ts';
+import { indirectWriters } from './indirect-writes.ts';
 import type { Target } from './ledger.ts';
 import { allowsWrites } from './privileges.ts';
-import { sharedAmong, unclosableOnSource, writersIn } from './unclosable.ts';
+import { sharedAmong, unclosableOnSource, writersIn } from './remaining-writers.ts';
 
 const ER_NO_SUCH_THREAD = 1094;
 /**

@@ -10,8 +10,8 @@ import {
 } from './administrators.ts';
 import { applicationsIn, canWrite } from './applications.ts';
 import { ACCESS } from './ledger.ts';
+import { writersIn } from './remaining-writers.ts';
 import { returningApplications } from './synchronize.ts';
-import { writersIn } from './unclosable.ts';
 
 const line = (title: string, accounts: readonly AccountName[]): string =>
   printable(`${title}: ${accounts.map(nameOf).join(', ') || 'none'}`);

@@ -18,7 +18,7 @@ export interface Closure {
 }
 
 interface Entries {
-  /** The migrated databases. data/import/migrating.ts reads this field. */
+  /** The migrated databases. data/import/migration-guard.ts reads this field. */
   readonly databases: readonly string[];
   /** The user names whose accounts are kept in sync between the source and the cluster. */
   readonly users: readonly string[];

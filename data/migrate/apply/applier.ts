@@ -5,7 +5,7 @@ import { Unavailable } from '../errors.ts';
 import { hasReached, type MigrationPosition } from '../position.ts';
 import { bypassDdl, bypassRows } from '../recopy/bypass.ts';
 import type { MigrationSession } from '../session.ts';
-import { WriteProver } from '../statements/prove.ts';
+import { WriteProver } from '../statements/prove-harmless.ts';
 import type { StatementWrite } from '../statements/write.ts';
 import type { Sequenced } from '../stored-row.ts';
 import type { ReadAhead } from '../stream/read-ahead.ts';

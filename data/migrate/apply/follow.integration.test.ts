@@ -4,9 +4,9 @@ import { waitFor } from '../../../drills/harness/wait.ts';
 import { startPlainServer } from '../../../testing/harness/stock-server.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { APPLY_LOCK, CURSOR, VERIFY_LOCK } from '../cursor.ts';
-import { untilApplied } from './reach.ts';
 import { link } from './testing/link.ts';
 import { numbers, rowCases } from './testing/row-cases.ts';
+import { untilApplied } from './wait-for-position.ts';
 
 const [origin, destination] = await Promise.all([
   startPlainServer({ options: ['--plugin-load-add=semisync_source.so'] }),

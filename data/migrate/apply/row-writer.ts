@@ -4,7 +4,7 @@ import { distinct, recopyCommand } from '../recopy/names.ts';
 import type { MigrationSession } from '../session.ts';
 import { versionIn } from '../stream/dump.ts';
 import type { Rows } from '../stream/rows.ts';
-import { lenientSetting } from './leniency.ts';
+import { lenientSetting } from './lenient-settings.ts';
 
 const STATEMENT_BYTES = 512 * 1024;
 /** The maximum event size, chosen so that its Base64 encoding fits in a JavaScript string. */

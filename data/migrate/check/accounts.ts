@@ -2,9 +2,9 @@ import { type Account, isSame, nameOf, readCatalog } from '../access/accounts.ts
 import { lockedAdministrators } from '../access/administrators.ts';
 import { applicationsIn } from '../access/applications.ts';
 import { collisions, definerFindings, findingsFor } from '../access/findings.ts';
-import { indirectWriters } from '../access/indirect.ts';
+import { indirectWriters } from '../access/indirect-writes.ts';
+import { unclosableOnSource, writersIn } from '../access/remaining-writers.ts';
 import { hasTls, shardCollisions } from '../access/synchronize.ts';
-import { unclosableOnSource, writersIn } from '../access/unclosable.ts';
 import type { MigrationSession } from '../session.ts';
 import { blocker, type Finding, found, warning } from './finding.ts';
 import type { Inspection } from './subject.ts';

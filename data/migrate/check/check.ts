@@ -11,7 +11,7 @@ import { fullText } from './fulltext.ts';
 import { generatedValues } from './generated.ts';
 import { readGrants } from './grants.ts';
 import { encryption, logIn } from './login.ts';
-import { lossyDefaults, lossyLabels } from './lossy.ts';
+import { lossyDefaults, lossyLabels } from './lossy-definitions.ts';
 import { hashes, idleEvents, references } from './objects.ts';
 import { rehearsal } from './rehearse/rehearse.ts';
 import { replicas } from './replicas.ts';

@@ -1,7 +1,7 @@
 import { FOLLOW_DATABASE } from '../../../common/names.ts';
 import { nameOf, parseName } from '../access/accounts.ts';
 import { bestPattern, PRIVILEGES, wholeDatabase } from '../access/privileges.ts';
-import { STATEMENT_COUNTS } from '../access/unclosable.ts';
+import { STATEMENT_COUNTS } from '../access/remaining-writers.ts';
 import { GROUP_MEMBERS, isInGroup } from '../cutover/replicas.ts';
 import type { MigrationSession } from '../session.ts';
 import type { Selection } from '../state.ts';

@@ -1,4 +1,4 @@
-import { lenientSetting } from '../apply/leniency.ts';
+import { lenientSetting } from '../apply/lenient-settings.ts';
 import { isInGroup } from '../cutover/replicas.ts';
 import { blocker, found, warning, type Finding } from './finding.ts';
 import { ON_SOURCE, persist, readable } from './remedies.ts';

@@ -3,7 +3,7 @@ import { Unavailable } from '../errors.ts';
 import type { Server } from '../server.ts';
 import type { MigrationSession } from '../session.ts';
 import type { Attempt, Logins } from '../state.ts';
-import { takeControl } from './control.ts';
+import { takeControl } from './control-lock.ts';
 import { unfence } from './fence.ts';
 
 /*

@@ -12,9 +12,9 @@ import type { Server } from '../server.ts';
 import type { MigrationSession } from '../session.ts';
 import { StoredRow } from '../stored-row.ts';
 import { versionIn } from '../stream/dump.ts';
-import { loggedSince } from '../stream/logged.ts';
+import { loggedSince } from '../stream/logged-events.ts';
 import { RowFilter } from '../stream/rows.ts';
-import type { Control } from './control.ts';
+import type { Control } from './control-lock.ts';
 
 /*
  * Detects writes that did not come from the migration, such as an administrator's, by scanning the

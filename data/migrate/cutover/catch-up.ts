@@ -1,4 +1,4 @@
-import { untilApplied } from '../apply/reach.ts';
+import { untilApplied } from '../apply/wait-for-position.ts';
 import { NOT_CAUGHT_UP, Refused } from '../errors.ts';
 import { currentPosition } from '../position.ts';
 import type { Direction } from '../server.ts';

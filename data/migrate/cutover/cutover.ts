@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { aborted } from 'node:util';
 import type { Store } from '../../../common/deployment/store.ts';
 import { confirmHandover, prepareHandover } from '../access/access.ts';
-import { untilApplied } from '../apply/reach.ts';
+import { untilApplied } from '../apply/wait-for-position.ts';
 import { refuse } from '../check/finding.ts';
 import { replication } from '../check/settings.ts';
 import { CURSOR } from '../cursor.ts';
@@ -14,7 +14,14 @@ import { MigrationSession } from '../session.ts';
 import { rolesIn, type Attempt, type Logins } from '../state.ts';
 import { refuseDdlSince } from '../verify/recheck.ts';
 import { noteAttempt } from './attempt.ts';
-import { accessOf, record, seizeApplyLock, takeControl, type Row, type Sides } from './control.ts';
+import {
+  accessOf,
+  record,
+  seizeApplyLock,
+  takeControl,
+  type Row,
+  type Sides,
+} from './control-lock.ts';
 import { fence, unfence, writableOf } from './fence.ts';
 import { pauseExceeded } from './pause.ts';
 import { Replicas, type ReplicaChoice } from './replicas.ts';

@@ -7,7 +7,7 @@ import { Broken } from '../errors.ts';
 import { currentPosition, hasReached } from '../position.ts';
 import { MIGRATION, rolesIn, type Migration } from '../state.ts';
 import { audit, endPeriod } from './audit.ts';
-import { record, seizeApplyLock, type Control, type Row } from './control.ts';
+import { record, seizeApplyLock, type Control, type Row } from './control-lock.ts';
 import { fence, fencesOf } from './fence.ts';
 import { keepFenced, settle, sideToSettle } from './settle.ts';
 

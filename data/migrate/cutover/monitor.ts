@@ -4,7 +4,7 @@ import type { Server } from '../server.ts';
 import { MigrationSession } from '../session.ts';
 import { MIGRATION } from '../state.ts';
 import { audit } from './audit.ts';
-import { record, type Row, type Sides } from './control.ts';
+import { record, type Row, type Sides } from './control-lock.ts';
 import { writableOf } from './fence.ts';
 import { rememberTopology } from './replicas.ts';
 import { requireDistinct, watched } from './watch.ts';

@@ -6,7 +6,7 @@ import type { Server } from '../server.ts';
 import type { MigrationSession } from '../session.ts';
 import { rolesIn, type Migration } from '../state.ts';
 import { beginPeriod, endPeriod } from './audit.ts';
-import { accessOf, record, seizeApplyLock, type Control, type Row } from './control.ts';
+import { accessOf, record, seizeApplyLock, type Control, type Row } from './control-lock.ts';
 import { fence, unfence, writableOf } from './fence.ts';
 
 /**

@@ -6,7 +6,7 @@ import { CURSOR, type Cursor } from '../cursor.ts';
 import { currentPosition, type MigrationPosition } from '../position.ts';
 import type { MigrationSession } from '../session.ts';
 import type { Sequenced } from '../stored-row.ts';
-import { loggedSince } from '../stream/logged.ts';
+import { loggedSince } from '../stream/logged-events.ts';
 import type { Ddl } from './classify.ts';
 import { wordsOf } from './statement.ts';
 

@@ -14,7 +14,7 @@ import { CURSOR } from '../cursor.ts';
 import { currentPosition } from '../position.ts';
 import type { Direction } from '../server.ts';
 import { MigrationSession } from '../session.ts';
-import { loggedSince } from '../stream/logged.ts';
+import { loggedSince } from '../stream/logged-events.ts';
 import { recheck } from '../verify/recheck.ts';
 import { applyDdl } from './apply.ts';
 import { classify } from './classify.ts';

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { qualified, quoted } from '../../../common/sql/quote.ts';
-import { ddlAhead } from '../ddl/ahead.ts';
 import type { Ddl } from '../ddl/classify.ts';
+import { ddlAhead } from '../ddl/upcoming-statements.ts';
 import { Rejected } from '../errors.ts';
 import type { MigrationPosition } from '../position.ts';
 import type { Server } from '../server.ts';
 import { MigrationSession } from '../session.ts';
-import { loggedSince } from '../stream/logged.ts';
+import { loggedSince } from '../stream/logged-events.ts';
 import { foreignKeysOf, type Index, indexesOf } from './catalog.ts';
 import { covers, isAmong, planIndexes } from './plan.ts';
 import { alterIndexes, noteDrift } from './reconcile.ts';

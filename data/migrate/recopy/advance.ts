@@ -6,7 +6,7 @@ import type { Direction } from '../server.ts';
 import { isVisibleTable } from '../statements/catalog.ts';
 import { DdlInTheWay } from './bypass.ts';
 import { distinct, includes, pathOf } from './names.ts';
-import { withRelatives } from './relatives.ts';
+import { withRelatives } from './related-tables.ts';
 import type { RecopyWriter } from './writer.ts';
 
 /**

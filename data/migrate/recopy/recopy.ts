@@ -18,7 +18,7 @@ import { abandon, advance } from './advance.ts';
 import { withOtherDefinitions, withOtherRows } from './compare.ts';
 import { completed } from './job.ts';
 import { includes, pathOf } from './names.ts';
-import { withRelatives } from './relatives.ts';
+import { withRelatives } from './related-tables.ts';
 import { objectsOf, replaceTables } from './replace.ts';
 import { RecopyWriter } from './writer.ts';
 

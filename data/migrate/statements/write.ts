@@ -4,7 +4,7 @@ import { type Statement, wordsOf } from '../ddl/statement.ts';
 
 /*
  * A write that is logged as a statement cannot be applied exactly, but it can be skipped if it has
- * changed no migrated table. This file decides what the log event alone shows, and prove.ts checks
+ * changed no migrated table. This file decides what the log event alone shows, and prove-harmless.ts checks
  * the rest against the servers' catalogs.
  */
 

@@ -15,7 +15,7 @@ import {
   type MigrationPosition,
 } from '../position.ts';
 import type { MigrationSession } from '../session.ts';
-import { loggedSince } from './logged.ts';
+import { loggedSince } from './logged-events.ts';
 
 /**
  * Checks that the server being replicated from (`origin`) still has every transaction that the

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { untilApplied } from '../apply/reach.ts';
+import { untilApplied } from '../apply/wait-for-position.ts';
 import { type Cursor, CURSOR, VERIFY_LOCK, withApplyLock } from '../cursor.ts';
 import { Refused, Unavailable } from '../errors.ts';
 import { reconcileIndexes } from '../indexes/reconcile.ts';

@@ -3,7 +3,7 @@ import { literals } from '../../../common/sql/quote.ts';
 import { refuse } from '../check/finding.ts';
 import { fullText } from '../check/fulltext.ts';
 import { generatedValues } from '../check/generated.ts';
-import { lossyDefaults, lossyLabels } from '../check/lossy.ts';
+import { lossyDefaults, lossyLabels } from '../check/lossy-definitions.ts';
 import { idleEvents, references } from '../check/objects.ts';
 import { preparedTransactions } from '../check/settings.ts';
 import { type Cursor, CURSOR } from '../cursor.ts';

@@ -28,7 +28,7 @@ export const repair = (where: Where): Promise<number> => runBackupCommand(where,
 /**
  * Runs a backup command with its output on this terminal, for every shard or only the one in
  * `--shard`.
- * @param command a command of data/backup/in-pod.ts
+ * @param command a command of data/backup/commands/in-pod.ts
  * @returns the exit code
  */
 async function runBackupCommand(

@@ -3,7 +3,7 @@ import { Problem } from '../../../common/errors/problem.ts';
 import { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Where } from '../../../common/terminal/command.ts';
 import { execCommandOf } from '../../../common/upgrades/pod-commands.ts';
-import type { Exporter } from '../../maintenance/restore/request.ts';
+import type { Exporter } from '../../../data/table-restore/request.ts';
 import { BACKUP_CONTAINER, requireBackups } from '../access/in-pods.ts';
 
 /** Restores on a temporary server in the backup pod, which has the credentials and the disk space. */

@@ -11,7 +11,7 @@ import { shardDirectory } from '../shards/paths.ts';
 import { loadLocalConfig, type LocalConfig, localConfig } from '../stack/config.ts';
 import { isDataDirectory } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
-import { lastConfigured, usesBuiltIn } from './in-use.ts';
+import { lastConfigured, usesBuiltIn } from './last-repository.ts';
 
 const textOf = (path: string): string | undefined =>
   existsSync(path) ? readFileSync(path, 'utf8') : undefined;

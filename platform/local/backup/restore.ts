@@ -25,7 +25,7 @@ import { backupPassword, openDataDirectory, readSecrets } from '../stack/data-di
 import { numbered, pathsIn } from '../stack/layout.ts';
 import { directoriesIn, uploadLatest } from './commands.ts';
 import { destinationAt } from './destination.ts';
-import { lastConfigured } from './in-use.ts';
+import { lastConfigured } from './last-repository.ts';
 import { openRepository, refuseOtherRepository } from './repository.ts';
 import {
   type ShardSource,

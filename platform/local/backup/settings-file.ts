@@ -7,7 +7,7 @@ import type { Changed } from '../../../data/backup/repository/catalog.ts';
 import { comparable } from '../../../data/backup/restore/installation-settings.ts';
 import type { LocalConfig } from '../stack/config.ts';
 import { pathsIn } from '../stack/layout.ts';
-import { recordUse } from './in-use.ts';
+import { recordUse } from './last-repository.ts';
 
 /** The settings that are neither secret nor at their defaults. */
 export const changedSettings = ({ effective }: LocalConfig): Changed =>

@@ -3,7 +3,7 @@ import type { GatewayVariables } from '../../../common/deployment/gateway-settin
 import { shardVariables } from '../shards/config.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
-import type { StackDependencies } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/dependencies.ts';
 import { gatewayCertificate } from './tls.ts';
 
 /** The gateway settings that `holdfast reload` can change without restarting the gateway. */

@@ -3,7 +3,7 @@ import { ConfigError } from '../../../common/config/environment.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
 import { hasLowerCaseNames, wantsLowerCaseNames } from '../../../common/servers/mysql/name-case.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
-import type { StackDependencies } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/dependencies.ts';
 
 type Shard = Pick<StackDependencies, 'dataDir' | 'config'>;
 

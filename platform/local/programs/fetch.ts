@@ -23,6 +23,7 @@ import {
 import { isOnPath } from '../../../common/servers/programs/installed.ts';
 import { askVersion, TITLE, type Product } from '../../../common/servers/programs/version.ts';
 import { run, RunError } from '../../../common/system/run.ts';
+import { chooseSource, type AptChoice, type Suite } from './apt-suite.ts';
 import {
   Apt,
   hasApt,
@@ -36,7 +37,6 @@ import {
 } from './apt.ts';
 import { Channel } from './conda/channel.ts';
 import { pinOf, type Pin } from './conda/pin.ts';
-import { chooseSource, type AptChoice, type Suite } from './suite.ts';
 
 /** The progress of a download, for display. */
 export interface FetchProgress {

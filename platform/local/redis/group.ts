@@ -1,7 +1,7 @@
 import type { SentinelGroup } from '../../../common/servers/redis/sentinel-group.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
-import type { StackDependencies } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/dependencies.ts';
 import { endpointsOf } from '../stack/specs/redis.ts';
 import { askRedis } from './client.ts';
 

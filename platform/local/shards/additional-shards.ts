@@ -6,7 +6,7 @@ import type { StackStatus, ShardView } from '../../status/view.ts';
 import { usesLowerCaseNames } from '../mysql/name-case.ts';
 import type { LocalConfig } from '../stack/config.ts';
 import type { Host } from '../stack/host.ts';
-import type { StackDependencies } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/dependencies.ts';
 import type { UpgradeRecord } from '../upgrade/record.ts';
 import { shardConfig } from './config.ts';
 import { shardDirectory, storedShards } from './paths.ts';

@@ -6,7 +6,7 @@ import { membersText } from '../../../common/mysql/members.ts';
 import { NO_API, type LocalConfig } from '../stack/config.ts';
 import { checkPath, readSecrets } from '../stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';
-import type { StackDependencies } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/dependencies.ts';
 import { shardDirectory, storedShards } from './paths.ts';
 import { hasJoined } from './status.ts';
 

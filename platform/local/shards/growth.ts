@@ -4,9 +4,9 @@ import type { ObservedShard, ObservedShards, Shards } from '../../maintenance/sh
 import { checkGrowth } from '../../maintenance/shards/next.ts';
 import type { Host } from '../stack/host.ts';
 import { pathsIn } from '../stack/layout.ts';
+import { runStep, type Step } from '../stack/setup-step.ts';
 import { stackSpecs } from '../stack/specs.ts';
 import { gatewayInstallLaunch, growLaunch, shardMigrationLaunch } from '../stack/specs/programs.ts';
-import { runStep, type Step } from '../stack/step.ts';
 import type { ShardStacks } from './additional-shards.ts';
 import { checkShards } from './config.ts';
 import { shardDirectory, storedShards } from './paths.ts';

@@ -36,8 +36,8 @@ import { openDataDirectory, readSecrets } from './data-directory.ts';
 import { claimPorts } from './free-ports.ts';
 import { baseOf, numbered, pathsIn, portsFrom } from './layout.ts';
 import { prepareBackups, validateForMembers } from './reload.ts';
+import type { StackDependencies } from './specs/dependencies.ts';
 import { mysqlStop } from './specs/mysql.ts';
-import type { StackDependencies } from './specs/parts.ts';
 import { Stack } from './stack.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { Shards } from '../../maintenance/shards/adapter.ts';
 import type { StackStatus } from '../../status/view.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
-import type { StackDependencies } from './specs/parts.ts';
+import type { StackDependencies } from './specs/dependencies.ts';
 
 /** The interface of a started stack that the local maintenance adapter uses. */
 export interface Host {

@@ -4,7 +4,7 @@ import { fieldAt } from '../../../common/config/fields.ts';
 import { backupMode } from '../../../common/config/sections/backup.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { validateOptions } from '../../../common/servers/mysql/options.ts';
-import { movingNotes, usesBuiltIn } from '../backup/in-use.ts';
+import { movingNotes, usesBuiltIn } from '../backup/last-repository.ts';
 import { prepareEdge } from '../edge.ts';
 import { checkOwnCertificate, prepareGatewayTls } from '../gateway/tls.ts';
 import { checkNameCase } from '../mysql/name-case.ts';
@@ -15,7 +15,7 @@ import { backupPassword } from './data-directory.ts';
 import { pathsIn } from './layout.ts';
 import { overrideWarnings } from './overrides.ts';
 import { withScaledCounts } from './scaled-counts.ts';
-import type { StackDependencies } from './specs/parts.ts';
+import type { StackDependencies } from './specs/dependencies.ts';
 
 /**
  * The settings file, `--set` options and environment of a `holdfast reload` command. They override

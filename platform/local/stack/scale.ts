@@ -17,7 +17,7 @@ import type { Host } from './host.ts';
 import { allPorts, pathsIn } from './layout.ts';
 import { storeCounts, validated, withCounts } from './scaled-counts.ts';
 import { stackSpecs } from './specs.ts';
-import type { StackDependencies } from './specs/parts.ts';
+import type { StackDependencies } from './specs/dependencies.ts';
 import { endpointsOf } from './specs/redis.ts';
 
 type Report = (text: string) => void;

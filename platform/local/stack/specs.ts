@@ -3,9 +3,9 @@ import type { ProcessSpec } from '../supervisor/spec.ts';
 import { virtualIpSpecs } from '../virtual-ip/specs.ts';
 import { readSecrets } from './data-directory.ts';
 import { numbered, pathsIn } from './layout.ts';
+import type { StackDependencies } from './specs/dependencies.ts';
 import { mysqlSpec } from './specs/mysql.ts';
 import { nginxSpec } from './specs/nginx.ts';
-import type { StackDependencies } from './specs/parts.ts';
 import { backupSpec, gatewaySpec, operatorSpec, syncProxySpec, webSpec } from './specs/programs.ts';
 import { endpointsOf, redisSpec, sentinelSpec } from './specs/redis.ts';
 

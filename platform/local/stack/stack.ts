@@ -51,11 +51,11 @@ import {
 } from './reload.ts';
 import { rollOut } from './rollout.ts';
 import { storeCounts } from './scaled-counts.ts';
+import { runStep } from './setup-step.ts';
 import { stackSpecs } from './specs.ts';
-import type { StackDependencies } from './specs/parts.ts';
+import type { StackDependencies } from './specs/dependencies.ts';
 import { setupLaunches } from './specs/programs.ts';
 import { wholeStatus } from './status.ts';
-import { runStep } from './step.ts';
 
 /** The state of a stack that has been started. */
 interface Running {

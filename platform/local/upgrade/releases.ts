@@ -8,7 +8,7 @@ import { PERMIT_FILE, SET_ASIDE_FILE, type Releases } from '../../maintenance/in
 import type { Host } from '../stack/host.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
 import { stackSpecs } from '../stack/specs.ts';
-import type { StackDependencies } from '../stack/specs/parts.ts';
+import type { StackDependencies } from '../stack/specs/dependencies.ts';
 import { isInstalled, mysqlOf, pendingIn, writeUpgrade, type UpgradeRecord } from './record.ts';
 
 /** Upgrades and reverts the MySQL binaries of the members that this process supervises. */

@@ -1,12 +1,12 @@
 import { Problem } from '../../../common/errors/problem.ts';
 import { newSecret } from '../../../common/security/secrets.ts';
 import { quoted } from '../../../common/sql/quote.ts';
-import { refuseCopies } from '../../../data/import/migrating.ts';
+import { refuseCopies } from '../../../data/import/migration-guard.ts';
 import { keyOf, subjectOf, type Address, type Databases, type Wanted } from './adapter.ts';
 import { adopt, finishAdoption } from './adopt.ts';
 import { accessChange, changeAccess, grantInitial, type AccessChange } from './grants.ts';
-import { fingerprintOf, marked } from './marks.ts';
 import { accountsOf, hasDatabase, hasPassword, type Account } from './observe.ts';
+import { fingerprintOf, marked } from './password-fingerprints.ts';
 import { onPrimary, type Primary, type Query } from './primary.ts';
 
 export interface Created extends AccessChange {

@@ -9,7 +9,7 @@ export interface Account {
   readonly hasOldPassword: boolean;
   readonly requiresTls: boolean;
   /**
-   * The account attribute `holdfast`: a fingerprint of the current password (see marks.ts), or a
+   * The account attribute `holdfast`: a fingerprint of the current password (see password-fingerprints.ts), or a
    * marker that the account is still being created.
    */
   readonly mark: string | null;

@@ -1,8 +1,8 @@
 import { Problem } from '../../../common/errors/problem.ts';
 import { accountKey } from '../../../common/mysql/database-names.ts';
 import type { Credentials } from './adapter.ts';
-import { fingerprintOf, marked } from './marks.ts';
 import { accountsOf, type Account } from './observe.ts';
+import { fingerprintOf, marked } from './password-fingerprints.ts';
 import type { Primary, Query } from './primary.ts';
 
 /*

@@ -9,7 +9,7 @@ import {
   takeControl,
   type Control,
   type Sides,
-} from '../../../data/migrate/cutover/control.ts';
+} from '../../../data/migrate/cutover/control-lock.ts';
 import { cutOver } from '../../../data/migrate/cutover/cutover.ts';
 import { endMigration } from '../../../data/migrate/cutover/end.ts';
 import { DEFAULT_MAX_PAUSE_MS } from '../../../data/migrate/cutover/pause.ts';

@@ -1,4 +1,4 @@
-import type { Row } from '../../../data/migrate/cutover/control.ts';
+import type { Row } from '../../../data/migrate/cutover/control-lock.ts';
 import { briefly } from '../../../data/migrate/cutover/watch.ts';
 import { clusterServer, type Server } from '../../../data/migrate/server.ts';
 import { MIGRATION, type Logins } from '../../../data/migrate/state.ts';

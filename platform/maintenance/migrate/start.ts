@@ -3,7 +3,7 @@ import { beginAccess } from '../../../data/migrate/access/access.ts';
 import { check } from '../../../data/migrate/check/check.ts';
 import { verdictOf } from '../../../data/migrate/check/verdict.ts';
 import { AUDIT } from '../../../data/migrate/cutover/audit.ts';
-import { accessOf, record, takeControl } from '../../../data/migrate/cutover/control.ts';
+import { accessOf, record, takeControl } from '../../../data/migrate/cutover/control-lock.ts';
 import { rememberTopology, TOPOLOGY } from '../../../data/migrate/cutover/replicas.ts';
 import { briefly, uuidOf } from '../../../data/migrate/cutover/watch.ts';
 import { Refused, Unavailable } from '../../../data/migrate/errors.ts';

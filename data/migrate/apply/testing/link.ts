@@ -5,7 +5,7 @@ import { currentPosition } from '../../position.ts';
 import type { Direction } from '../../server.ts';
 import { MigrationSession } from '../../session.ts';
 import { follow } from '../follow.ts';
-import { untilApplied } from '../reach.ts';
+import { untilApplied } from '../wait-for-position.ts';
 
 const SCHEMA = `DROP DATABASE IF EXISTS app; DROP DATABASE IF EXISTS other;
   CREATE DATABASE app; CREATE TABLE app.t (id INT PRIMARY KEY, n INT);

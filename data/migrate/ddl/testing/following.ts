@@ -1,5 +1,5 @@
 import { follow } from '../../apply/follow.ts';
-import { untilApplied } from '../../apply/reach.ts';
+import { untilApplied } from '../../apply/wait-for-position.ts';
 import { CURSOR } from '../../cursor.ts';
 import { currentPosition } from '../../position.ts';
 import type { Direction } from '../../server.ts';

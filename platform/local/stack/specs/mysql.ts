@@ -17,7 +17,7 @@ import type { Launch, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf } from '../../upgrade/record.ts';
 import { readSecrets, type Secrets } from '../data-directory.ts';
 import { COUNTS, inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
-import { type StackDependencies } from './parts.ts';
+import { type StackDependencies } from './dependencies.ts';
 
 /**
  * The hooks that shut a member's mysqld down gracefully. They also work for a mysqld that a killed

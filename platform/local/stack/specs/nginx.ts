@@ -16,7 +16,7 @@ import {
 } from '../../nginx.ts';
 import type { ProcessSpec } from '../../supervisor/spec.ts';
 import { inherited, pathsIn, portsFrom } from '../layout.ts';
-import { apiPrograms, PATIENCE, type StackDependencies } from './parts.ts';
+import { apiPrograms, PATIENCE, type StackDependencies } from './dependencies.ts';
 
 /**
  * Defines how the supervisor runs one nginx.

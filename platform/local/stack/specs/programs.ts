@@ -43,7 +43,7 @@ import {
   syncProxyName,
   type NumberedProcess,
 } from '../layout.ts';
-import { PATIENCE, type StackDependencies } from './parts.ts';
+import { PATIENCE, type StackDependencies } from './dependencies.ts';
 
 /** One of holdfast's own programs that serves HTTP. */
 interface OwnProgram extends Pick<

@@ -8,7 +8,7 @@ import type { HealthSpec, Launch, ProcessSpec } from '../../supervisor/spec.ts';
 import type { LocalConfig } from '../config.ts';
 import { readSecrets } from '../data-directory.ts';
 import { inherited, numbered, pathsIn, portsFrom } from '../layout.ts';
-import { apiPrograms, type StackDependencies } from './parts.ts';
+import { apiPrograms, type StackDependencies } from './dependencies.ts';
 
 /** The spec fields that all Redis servers and Sentinels share. */
 function redisBase(

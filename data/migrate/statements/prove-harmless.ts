@@ -1,13 +1,13 @@
 import { qualified, quoted } from '../../../common/sql/quote.ts';
 import type { Named } from '../../../common/sql/token-cursor.ts';
 import { nameOf, parseName } from '../access/accounts.ts';
-import { ddlAhead, type Mention } from '../ddl/ahead.ts';
 import type { Statement } from '../ddl/statement.ts';
+import { ddlAhead, type Mention } from '../ddl/upcoming-statements.ts';
 import { Unavailable } from '../errors.ts';
 import { currentPosition, hasReached, type MigrationPosition } from '../position.ts';
 import type { Server } from '../server.ts';
 import { MigrationSession } from '../session.ts';
-import { loggedSince } from '../stream/logged.ts';
+import { loggedSince } from '../stream/logged-events.ts';
 import {
   hasCascades,
   hasFunction,

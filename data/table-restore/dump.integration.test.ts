@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { loadTimeZones } from '../../../common/servers/mysql/time-zones/time-zones.ts';
-import { argvOf, run } from '../../../common/system/run.ts';
-import { MigrationSession } from '../../../data/migrate/session.ts';
-import { testPrograms } from '../../../testing/harness/servers.ts';
-import { skipWithout, startPlainServer } from '../../../testing/harness/stock-server.ts';
+import { loadTimeZones } from '../../common/servers/mysql/time-zones/time-zones.ts';
+import { argvOf, run } from '../../common/system/run.ts';
+import { testPrograms } from '../../testing/harness/servers.ts';
+import { skipWithout, startPlainServer } from '../../testing/harness/stock-server.ts';
+import { MigrationSession } from '../migrate/session.ts';
 import { dumpText } from './dump.ts';
 import type { ExportRequest } from './request.ts';
 

@@ -1,4 +1,4 @@
-import type { Target } from '../../../data/backup/repository/catalog.ts';
+import type { Target } from '../backup/repository/catalog.ts';
 
 /** They affect generated values, but replicas ignore a session's value, so a restore cannot choose it. */
 export const UNREPLICATED_VARIABLES = [

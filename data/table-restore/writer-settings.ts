@@ -1,4 +1,4 @@
-import { timeZones } from '../../../common/config/time-zones.ts';
+import { timeZones } from '../../common/config/time-zones.ts';
 
 /* Searches for the session settings under which a row was written. MySQL does not record them. */
 

@@ -6,7 +6,7 @@ import type { MigrationSession } from '../session.ts';
 import { nameOf, parseName, readCatalog, type AccountName, type Catalog } from './accounts.ts';
 import { isAdministrator } from './administrators.ts';
 import { canWrite } from './applications.ts';
-import { writersIn } from './unclosable.ts';
+import { writersIn } from './remaining-writers.ts';
 
 /*
  * Finds ways to write despite locked accounts. ACCOUNT LOCK only prevents logins: stored objects

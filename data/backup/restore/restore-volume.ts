@@ -15,28 +15,22 @@ import {
   text,
   secretSetting,
   textSetting,
-} from '../../common/config/environment.ts';
-import { Problem } from '../../common/errors/problem.ts';
-import { MEMBERS_SETTING, type MemberAddress } from '../../common/mysql/members.ts';
-import { USERS } from '../../common/names.ts';
-import type { Account, Passwords } from '../../common/servers/mysql/accounts.ts';
-import { memberDirectory } from '../../common/servers/mysql/files.ts';
-import { hasLowerCaseNames } from '../../common/servers/mysql/name-case.ts';
-import { backupPrograms } from '../../common/servers/programs/installed.ts';
-import { errorText, print, UsageError } from '../../common/terminal/command.ts';
-import { parseTime } from '../../common/values/time.ts';
-import { type Target, stateBefore } from './repository/catalog.ts';
-import { Repository } from './repository/repository.ts';
-import { HELD_EVENTS_NOTE } from './restore/held-events.ts';
-import { readChanged } from './restore/installation-settings.ts';
-import {
-  announcement,
-  carryOut,
-  findRestore,
-  hasBackupBefore,
-  type Restored,
-} from './restore/restore.ts';
-import { settingsReport } from './restore/settings-report.ts';
+} from '../../../common/config/environment.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { MEMBERS_SETTING, type MemberAddress } from '../../../common/mysql/members.ts';
+import { USERS } from '../../../common/names.ts';
+import type { Account, Passwords } from '../../../common/servers/mysql/accounts.ts';
+import { memberDirectory } from '../../../common/servers/mysql/files.ts';
+import { hasLowerCaseNames } from '../../../common/servers/mysql/name-case.ts';
+import { backupPrograms } from '../../../common/servers/programs/installed.ts';
+import { errorText, print, UsageError } from '../../../common/terminal/command.ts';
+import { parseTime } from '../../../common/values/time.ts';
+import { type Target, stateBefore } from '../repository/catalog.ts';
+import { Repository } from '../repository/repository.ts';
+import { HELD_EVENTS_NOTE } from './held-events.ts';
+import { readChanged } from './installation-settings.ts';
+import { announcement, carryOut, findRestore, hasBackupBefore, type Restored } from './restore.ts';
+import { settingsReport } from './settings-report.ts';
 
 const SETTINGS = {
   name: textSetting('NAME', 'name of this MySQL member'),

@@ -1,21 +1,17 @@
 import { randomUUID } from 'node:crypto';
-import { nearest } from '../../../common/config/suggest.ts';
-import { Problem } from '../../../common/errors/problem.ts';
-import { storedName } from '../../../common/mysql/stored-names.ts';
-import { bytesOf } from '../../../common/sql/latin1.ts';
-import { literal, quoted } from '../../../common/sql/quote.ts';
-import { printable } from '../../../common/terminal/printable.ts';
-import type { Progress } from '../../../common/terminal/progress.ts';
-import { droppedDefaults } from '../../../data/migrate/copy/dropped-defaults.ts';
-import {
-  readDatabases,
-  readObjects,
-  type SchemaObject,
-} from '../../../data/migrate/copy/objects.ts';
-import { batchesOf } from '../../../data/migrate/copy/rows.ts';
-import type { MigrationSession } from '../../../data/migrate/session.ts';
-import { READ_SETTINGS } from '../../../data/migrate/snapshot/snapshot.ts';
-import { tablesOf } from '../../../data/migrate/snapshot/tables.ts';
+import { nearest } from '../../common/config/suggest.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { storedName } from '../../common/mysql/stored-names.ts';
+import { bytesOf } from '../../common/sql/latin1.ts';
+import { literal, quoted } from '../../common/sql/quote.ts';
+import { printable } from '../../common/terminal/printable.ts';
+import type { Progress } from '../../common/terminal/progress.ts';
+import { droppedDefaults } from '../migrate/copy/dropped-defaults.ts';
+import { readDatabases, readObjects, type SchemaObject } from '../migrate/copy/objects.ts';
+import { batchesOf } from '../migrate/copy/rows.ts';
+import type { MigrationSession } from '../migrate/session.ts';
+import { READ_SETTINGS } from '../migrate/snapshot/snapshot.ts';
+import { tablesOf } from '../migrate/snapshot/tables.ts';
 import { definitionOfCopy } from './copy-definition.ts';
 import { exactDefinition, exactView } from './exact-definition.ts';
 import type { ExportRequest } from './request.ts';

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
-import { Retries } from './retries.ts';
+import { Retries } from './backoff.ts';
 
 function killDuringBackup(directory: string) {
-  const script = `import { Retries } from ${JSON.stringify(import.meta.resolve('./retries.ts'))};
+  const script = `import { Retries } from ${JSON.stringify(import.meta.resolve('./backoff.ts'))};
     await new Retries(process.argv[1]).attempt(async () => process.kill(process.pid, 'SIGKILL'));`;
   const child = spawnSync(process.execPath, ['--input-type=module', '-e', script, directory]);
   assert.equal(child.signal, 'SIGKILL', String(child.stderr));

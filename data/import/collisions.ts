@@ -3,7 +3,7 @@ import { DATABASE, TABLES } from '../../common/names.ts';
 import { literal, literals, qualified } from '../../common/sql/quote.ts';
 import type { Root } from './cluster.ts';
 import { IN_PLACE, Refusal } from './errors.ts';
-import { refuseCopies } from './migrating.ts';
+import { refuseCopies } from './migration-guard.ts';
 import { Notes } from './notes.ts';
 import { type DatabasePlan, isReplaceable, keepsRows, keyOf, type Plan } from './plan.ts';
 
@@ -120,7 +120,7 @@ export async function checkCollisions(
 /**
  * Tells the user about each existing trigger that the import will lose. Replacing a table drops its
  * triggers, and the dump may lack them, for example if the dumping account could not read them. The
- * HTTP API's triggers are not reported, since inherit.ts keeps them.
+ * HTTP API's triggers are not reported, since inherited-objects.ts keeps them.
  */
 function noteLostTriggers(
   { notes }: Plan,

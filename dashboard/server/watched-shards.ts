@@ -7,9 +7,9 @@ import {
 } from '../protocol.ts';
 import type { Platform } from './platforms/platform.ts';
 import { actionsOf, type Action } from './scenarios.ts';
-import { WatchedStack } from './stack.ts';
 import type { ShardAccess } from './test-load.ts';
 import { viewOfError } from './view.ts';
+import { WatchedStack } from './watched-stack.ts';
 
 const RETRY_MS = 3000;
 

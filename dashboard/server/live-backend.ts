@@ -4,8 +4,8 @@ import { READ_ONLY, readOnly } from './access/read-only.ts';
 import type { Backend } from './backend.ts';
 import type { Platform } from './platforms/platform.ts';
 import { sharedRecords, type Records } from './records.ts';
-import { WatchedShards, type OpenShard } from './shard-sources.ts';
 import { Proof, type EdgeFault, type LoadData } from './test-load.ts';
+import { WatchedShards, type OpenShard } from './watched-shards.ts';
 
 /** The mode, with the configuration of the test clients if the mode has any. */
 export type Abilities =

@@ -5,14 +5,14 @@
 
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { environment } from '../../../common/config/environment.ts';
-import { Problem } from '../../../common/errors/problem.ts';
-import { backupPrograms } from '../../../common/servers/programs/installed.ts';
-import { errorText, EXIT, UsageError } from '../../../common/terminal/command.ts';
-import { plainProgress } from '../../../common/terminal/progress.ts';
-import { requestUpload } from '../../../data/backup/commands/now.ts';
-import { backupConfig } from '../../../data/backup/config.ts';
-import { Repository } from '../../../data/backup/repository/repository.ts';
+import { environment } from '../../common/config/environment.ts';
+import { Problem } from '../../common/errors/problem.ts';
+import { backupPrograms } from '../../common/servers/programs/installed.ts';
+import { errorText, EXIT, UsageError } from '../../common/terminal/command.ts';
+import { plainProgress } from '../../common/terminal/progress.ts';
+import { requestUpload } from '../backup/commands/now.ts';
+import { backupConfig } from '../backup/config.ts';
+import { Repository } from '../backup/repository/repository.ts';
 import { exportFromBackup } from './export.ts';
 import type { ExportRequest } from './request.ts';
 

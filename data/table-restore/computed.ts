@@ -1,5 +1,5 @@
-import { findWords, splitList, type Token } from '../../../common/sql/dump-tokens.ts';
-import { textOf } from '../../../common/sql/latin1.ts';
+import { findWords, splitList, type Token } from '../../common/sql/dump-tokens.ts';
+import { textOf } from '../../common/sql/latin1.ts';
 import { inParentheses, isColumn, type Item, readDefinition, spanOf } from './definition.ts';
 
 /*

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Retries } from './retries.ts';
+import { Retries } from './failed-requests.ts';
 
 const failure = (head: string, code: string): string[] => [
   head,

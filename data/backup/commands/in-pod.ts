@@ -1,19 +1,19 @@
 /* The program that `npx holdfast --target kubernetes backup …` runs in the backup pod. */
 
 import { join } from 'node:path';
-import { environment } from '../../common/config/environment.ts';
-import { Problem } from '../../common/errors/problem.ts';
-import { backupPrograms } from '../../common/servers/programs/installed.ts';
-import { fetchJson } from '../../common/system/http.ts';
-import { errorText, EXIT, print, UsageError } from '../../common/terminal/command.ts';
-import { adopt } from './commands/adopt.ts';
-import { changes } from './commands/changes.ts';
-import { list } from './commands/list.ts';
-import { copyNow, requestUpload } from './commands/now.ts';
-import { remove } from './commands/remove.ts';
-import { repair } from './commands/repair.ts';
-import { backupConfig } from './config.ts';
-import { Repository } from './repository/repository.ts';
+import { environment } from '../../../common/config/environment.ts';
+import { Problem } from '../../../common/errors/problem.ts';
+import { backupPrograms } from '../../../common/servers/programs/installed.ts';
+import { fetchJson } from '../../../common/system/http.ts';
+import { errorText, EXIT, print, UsageError } from '../../../common/terminal/command.ts';
+import { backupConfig } from '../config.ts';
+import { Repository } from '../repository/repository.ts';
+import { adopt } from './adopt.ts';
+import { changes } from './changes.ts';
+import { list } from './list.ts';
+import { copyNow, requestUpload } from './now.ts';
+import { remove } from './remove.ts';
+import { repair } from './repair.ts';
 
 const STATUS_MS = 5000;
 

@@ -1,4 +1,4 @@
-import { splitList, type Token, tokenize } from '../../../common/sql/dump-tokens.ts';
+import { splitList, type Token, tokenize } from '../../common/sql/dump-tokens.ts';
 
 /** A column, an index or a constraint. */
 export type Item = readonly Token[];

@@ -1,8 +1,8 @@
-import { bytesOf } from '../../../common/sql/latin1.ts';
-import { literal, qualified } from '../../../common/sql/quote.ts';
-import type { SchemaObject } from '../../../data/migrate/copy/objects.ts';
-import { Rejected } from '../../../data/migrate/errors.ts';
-import type { MigrationSession } from '../../../data/migrate/session.ts';
+import { bytesOf } from '../../common/sql/latin1.ts';
+import { literal, qualified } from '../../common/sql/quote.ts';
+import type { SchemaObject } from '../migrate/copy/objects.ts';
+import { Rejected } from '../migrate/errors.ts';
+import type { MigrationSession } from '../migrate/session.ts';
 import { type Computed, computedIn } from './computed.ts';
 import {
   bestSettings,

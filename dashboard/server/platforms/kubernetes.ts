@@ -9,11 +9,11 @@ import type { Details, Fault } from '../../protocol.ts';
 import { clock } from '../../words.ts';
 import { sharedNow } from '../clock.ts';
 import { lastLines, LINES } from '../log-lines.ts';
-import { containerOf, PodSlots, startOf, type Slot } from '../slots.ts';
 import { behindVirtualIp, type EdgeFault } from '../test-load.ts';
 import { pollGatewayPods } from './gateway-pods.ts';
 import { KeepalivedPods } from './keepalived-pods.ts';
 import type { Card, Observed, Platform, SeenGateway } from './platform.ts';
+import { containerOf, PodSlots, startOf, type Slot } from './pod-slots.ts';
 
 const TIMEOUT_MS = 3000;
 const STRIKE_MS = 20_000;

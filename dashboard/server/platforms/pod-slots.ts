@@ -1,13 +1,13 @@
 import type { V1ContainerStatus } from '@kubernetes/client-node';
-import { COUNTS, WORKLOADS } from '../../common/deployment/kubernetes.ts';
+import { COUNTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import {
   componentOf,
   isEnding,
   isOver,
   type Pod,
   type WorkloadObject,
-} from '../../platform/kubernetes/objects.ts';
-import { SERVERS } from '../../platform/kubernetes/status/processes.ts';
+} from '../../../platform/kubernetes/objects.ts';
+import { SERVERS } from '../../../platform/kubernetes/status/processes.ts';
 
 /** A dashboard component on Kubernetes: one server in a pod. */
 export interface Slot {

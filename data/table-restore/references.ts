@@ -1,6 +1,6 @@
-import { literal, literals } from '../../../common/sql/quote.ts';
-import type { Root } from '../../../data/import/cluster.ts';
-import { violatedKeys } from '../../../data/import/verify.ts';
+import { literal, literals } from '../../common/sql/quote.ts';
+import type { Root } from '../import/cluster.ts';
+import { violatedKeys } from '../import/verify.ts';
 
 /* Finds what restored tables and objects refer to, but the running cluster no longer has. */
 

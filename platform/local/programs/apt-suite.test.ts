@@ -3,8 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
+import { chooseSource, type Suite } from './apt-suite.ts';
 import { Apt, hasApt } from './apt.ts';
-import { chooseSource, type Suite } from './suite.ts';
 
 const NEEDS_APT = { skip: !hasApt() && 'needs apt' };
 

@@ -1,6 +1,6 @@
-import { type Edit, edited, findWords, type Token } from '../../../common/sql/dump-tokens.ts';
-import { bytesOf } from '../../../common/sql/latin1.ts';
-import { quoted } from '../../../common/sql/quote.ts';
+import { type Edit, edited, findWords, type Token } from '../../common/sql/dump-tokens.ts';
+import { bytesOf } from '../../common/sql/latin1.ts';
+import { quoted } from '../../common/sql/quote.ts';
 import { readDefinition, spanOf } from './definition.ts';
 
 const span = (tokens: readonly Token[], text = ''): Edit => ({

@@ -1,9 +1,9 @@
-import { type Edit, edited, findWords } from '../../../common/sql/dump-tokens.ts';
-import { bytesOf, textOf } from '../../../common/sql/latin1.ts';
-import { literal } from '../../../common/sql/quote.ts';
-import { floatDefault } from '../../../data/migrate/copy/float-default.ts';
-import type { SchemaObject } from '../../../data/migrate/copy/objects.ts';
-import type { MigrationSession } from '../../../data/migrate/session.ts';
+import { type Edit, edited, findWords } from '../../common/sql/dump-tokens.ts';
+import { bytesOf, textOf } from '../../common/sql/latin1.ts';
+import { literal } from '../../common/sql/quote.ts';
+import { floatDefault } from '../migrate/copy/float-default.ts';
+import type { SchemaObject } from '../migrate/copy/objects.ts';
+import type { MigrationSession } from '../migrate/session.ts';
 import { inParentheses, isColumn, type Item, readDefinition, spanOf } from './definition.ts';
 
 /* Repairs what SHOW CREATE prints inexactly. */

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Pod, WorkloadObject } from '../../platform/kubernetes/objects.ts';
-import { MYSQL_ONLY, observed } from '../testing/status.ts';
-import { PodSlots, Slots } from './slots.ts';
-import { viewOf } from './view.ts';
+import type { Pod, WorkloadObject } from '../../../platform/kubernetes/objects.ts';
+import { MYSQL_ONLY, observed } from '../../testing/status.ts';
+import { viewOf } from '../view.ts';
+import { PodSlots, Slots } from './pod-slots.ts';
 
 const pod = (name: string, nodeName: string, isEnding = false) =>
   ({
