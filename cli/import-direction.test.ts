@@ -17,6 +17,7 @@ const LAYERS = [
   'data/backup',
   'data/import',
   'data/migrate',
+  'data/table-restore',
   'platform/maintenance',
   'charts-ts',
   'platform',

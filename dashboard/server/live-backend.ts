@@ -4,7 +4,7 @@ import { READ_ONLY, readOnly } from './access/read-only.ts';
 import type { Backend } from './backend.ts';
 import type { Platform } from './platforms/platform.ts';
 import { sharedRecords, type Records } from './records.ts';
-import { Proof, type EdgeFault, type LoadData } from './test-load.ts';
+import { TestLoad, type EdgeFault, type LoadData } from './test-load.ts';
 import { WatchedShards, type OpenShard } from './watched-shards.ts';
 
 /** The mode, with the configuration of the test clients if the mode has any. */
@@ -30,7 +30,7 @@ export class LiveBackend implements Backend {
   readonly #where: Platform['where'];
   readonly #shards: WatchedShards;
   /** The test clients. A read-only dashboard has none. */
-  readonly #proof: Proof | undefined;
+  readonly #testLoad: TestLoad | undefined;
   readonly #hasUrls: boolean;
   readonly #listeners = new Set<(news: DashboardEvent) => void>();
   readonly #audience = new Audience(
@@ -50,11 +50,11 @@ export class LiveBackend implements Backend {
     [this.mode, this.records] = [mode, sharedRecords(records)];
     const load = options.mode === 'read-only' ? undefined : options.load;
     const initial = mode === 'demo' ? 'gentle' : 'off';
-    this.#proof = load && new Proof(load, initial, (news) => this.#tell(news));
+    this.#testLoad = load && new TestLoad(load, initial, (news) => this.#tell(news));
     this.#hasUrls = (load?.urls.length ?? 0) > 0;
     const restricted = (platform: Platform): Platform =>
       mode === 'read-only' ? readOnly(platform) : platform;
-    const first = restricted(platformFor((fault) => this.#proof?.edgeBroken(fault)));
+    const first = restricted(platformFor((fault) => this.#testLoad?.edgeBroken(fault)));
     this.#where = first.where;
     this.#shards = new WatchedShards(first, {
       open: async (shard) => {
@@ -62,7 +62,7 @@ export class LiveBackend implements Backend {
         return { ...opened, platform: restricted(opened.platform) };
       },
       tell: (news) => this.#tell(news),
-      opened: (shard, access) => this.#proof?.addShard(shard, access),
+      opened: (shard, access) => this.#testLoad?.addShard(shard, access),
     });
   }
 
@@ -90,14 +90,14 @@ export class LiveBackend implements Backend {
    */
   async close(signal: AbortSignal): Promise<void> {
     this.#isAttended = false;
-    await this.#proof?.close(signal);
+    await this.#testLoad?.close(signal);
     this.#shards.rest();
   }
 
   async #obey(order: Order): Promise<readonly FaultOrder[] | undefined> {
-    if (this.#proof === undefined) throw new Error(READ_ONLY);
+    if (this.#testLoad === undefined) throw new Error(READ_ONLY);
     if (order.do === 'load') {
-      this.#proof.choose(order.load);
+      this.#testLoad.choose(order.load);
       this.#tell(this.#load());
       return undefined;
     }
@@ -111,7 +111,7 @@ export class LiveBackend implements Backend {
 
   #attend(isAttended: boolean): void {
     // A load that was requested for earlier viewers must not resume when the page is reopened.
-    if (this.mode === 'guarded') this.#proof?.choose('off');
+    if (this.mode === 'guarded') this.#testLoad?.choose('off');
     this.#isAttended = isAttended;
     this.#runClients();
     this.#tell(this.#load());
@@ -119,19 +119,19 @@ export class LiveBackend implements Backend {
 
   /** Starts or stops the test clients. They need the HTTP API, which a database-only stack lacks. */
   #runClients(): void {
-    if (this.#isAttended && this.#hasEdge && this.#hasUrls) this.#proof?.begin();
-    else this.#proof?.end();
+    if (this.#isAttended && this.#hasEdge && this.#hasUrls) this.#testLoad?.begin();
+    else this.#testLoad?.end();
   }
 
   #load(): DashboardEvent {
-    const chosen = this.#isAttended ? this.#proof?.news() : undefined;
+    const chosen = this.#isAttended ? this.#testLoad?.news() : undefined;
     return chosen ?? { kind: 'load', at: Date.now(), load: 'off' };
   }
 
   #tell(news: DashboardEvent): void {
     if (news.kind === 'status' && news.shard === 0) {
       const { parts, virtualIp } = news.view;
-      this.#proof?.followHolder(virtualIp?.holder ?? null);
+      this.#testLoad?.followHolder(virtualIp?.holder ?? null);
       if (!this.#hasEdge && parts.some(({ name }) => name.startsWith('nginx'))) {
         this.#hasEdge = true;
         this.#runClients();

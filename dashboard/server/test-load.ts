@@ -102,7 +102,7 @@ const refusalOf = (status: number): string =>
     : `The API rejects the built-in token of the test clients (${status}). Restart the web processes and the dashboard.`;
 
 /** Runs the test clients and their checker in worker threads while the dashboard has viewers. */
-export class Proof {
+export class TestLoad {
   readonly #data: LoadData;
   readonly #tell: (news: DashboardEvent) => void;
   readonly #shards: ShardOrder[] = [];

@@ -9,7 +9,7 @@ import { printable } from '../../common/terminal/printable.ts';
 import { Archive } from './binlogs/archive.ts';
 import { Follower } from './binlogs/follow.ts';
 import { type BackupEventCode, type Part, PART_EVENTS } from './events.ts';
-import { Retries } from './full/backoff.ts';
+import { Backoff } from './full/backoff.ts';
 import { type CopyOptions, makeCopy } from './full/copy.ts';
 import type { Access } from './members/members.ts';
 import {
@@ -77,7 +77,7 @@ export class Archiver {
   readonly #quota: Quota | undefined;
   readonly #space: SpaceMonitor;
   readonly #reclaimer: Reclaimer;
-  readonly #retries: Retries;
+  readonly #retries: Backoff;
   readonly #over = new AbortController();
   readonly #problems = new Map<Part, string>();
   #events: BackupView['events'] = [];
@@ -101,7 +101,7 @@ export class Archiver {
     const archive = Archive.open(join(directory, 'archive'), mysqld.version);
     const say = (code: BackupEventCode, text: string): void => this.#say(code, text);
     this.#archive = archive;
-    this.#retries = new Retries(directory);
+    this.#retries = new Backoff(directory);
     const uploader = new Uploader({
       ...options,
       archive,

@@ -9,7 +9,7 @@ const MAX_DELAY_MS = 10 * 60 * 1000;
  * The exponential backoff of full backups. A file counts the attempts that the process did not
  * survive, so that a backup that gets it killed is not repeated at once after each restart.
  */
-export class Retries {
+export class Backoff {
   readonly #file: string;
   #failures: number;
   /** The earliest time of the next attempt, as Unix time in ms. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Retries } from './failed-requests.ts';
+import { FailedRequests } from './failed-requests.ts';
 
 const failure = (head: string, code: string): string[] => [
   head,
@@ -12,7 +12,7 @@ const retry = (file: string): string =>
   `Load(<data/${file}>) returned error, retrying after 1s: GET`;
 
 test("an error has its own request's further lines, and nothing else from stderr", () => {
-  const retries = new Retries();
+  const retries = new FailedRequests();
   const lines = [
     ...failure(retry('a'), 'ServerBusy'),
     ...failure('Load(<data/c>) failed: GET', 'BlobNotFound'),

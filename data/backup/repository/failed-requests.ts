@@ -19,7 +19,7 @@ interface Attempt {
   readonly details: string[];
 }
 
-export class Retries {
+export class FailedRequests {
   readonly #attempts = new Map<string, Attempt>();
   /** The attempt whose error is being printed. */
   #open: Attempt | undefined;

@@ -8,7 +8,7 @@ import {
   run,
 } from '../../../common/system/run.ts';
 import { printable } from '../../../common/terminal/printable.ts';
-import { Retries } from './failed-requests.ts';
+import { FailedRequests } from './failed-requests.ts';
 import { explained, isRefusal, NO_BUCKET } from './restic-errors.ts';
 
 export interface RepositoryOptions {
@@ -69,7 +69,7 @@ export async function runRestic(
   { isLong = false, onRetry, onLockLeft, ...options }: ResticOptions = {},
 ): Promise<Output> {
   const givenUp = new AbortController();
-  const retries = new Retries();
+  const retries = new FailedRequests();
   const onErrorLine = (line: string): void => {
     if (LOCK_LEFT.test(line)) onLockLeft?.();
     const retry = retries.read(line);
