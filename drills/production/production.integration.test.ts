@@ -81,7 +81,7 @@ test(
 test('--production is rejected together with --here, --keep or a benchmark that does not support it', async () => {
   for (const [line, message] of [
     ['drill no-fault --here', /requires a temporary local stack/],
-    ['bench post-1 --keep', /omit --keep or --production/],
+    ['bench capacity --keep', /omit --keep or --production/],
     ['bench peers-kill', /peers-kill does not support --production/],
   ] as const) {
     const main = programPath(line.startsWith('bench') ? 'testing/scripts/main.ts' : 'cli/main.ts');

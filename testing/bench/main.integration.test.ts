@@ -27,26 +27,19 @@ test(
     // A separate TMPDIR makes leftover files and processes easy to find.
     const temporary = temporaryDirectory('bench-test-');
     const { child, ended } = startCli(
-      ['bench', 'page-cached', 'page-redis', '--pairs', '1', '--seconds', '1'],
+      ['bench', 'failover-steps', 'gateway-memory', '--pairs', '1'],
       { TMPDIR: temporary },
       programPath('testing/scripts/main.ts'),
     );
     t.after(() => child.kill('SIGTERM'));
     child.stderr?.on('data', (text: string) => {
-      if (text.includes('2 of 2, page-redis: GET: warming up')) child.kill('SIGINT');
+      if (text.includes('2 of 2, gateway-memory: streaming 1 GB')) child.kill('SIGINT');
     });
     const { code, stdout, stderr } = await ended;
     assert.equal(code, 1, stderr);
     assert.match(stderr, /The measurement was interrupted/);
-    const figures = 'GET from the nginx cache: ([\\d,]+) requests/s, p99 [\\d.,]+ ms';
-    const limit = 'static response cached by nginx: [\\d,]+ +([\\d.]+) ';
-    const row = new RegExp(`^page-cached +${figures} +${limit}`, 'm');
-    const [, rate = '', ratio] = row.exec(stdout) ?? [];
-    // `ratio` is the throughput of cached API responses divided by that of a static nginx response.
-    // Require only a tenth of the ratio that the benchmark aims for. Even that low ratio shows that
-    // nginx serves from its cache.
-    assert.ok(Number(rate.replace(',', '')) > 100 && Number(ratio) > 0.09, stdout);
-    assert.doesNotMatch(stdout, /page-redis/);
+    assert.match(stdout, /^failover-steps +from the kill to the next OK: [\d,.]+ ms/m);
+    assert.doesNotMatch(stdout, /gateway-memory/);
     assert.deepEqual([processesIn(temporary), readdirSync(temporary)], [[], []]);
   },
 );

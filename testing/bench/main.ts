@@ -3,7 +3,7 @@
  * baselines. rounds.ts alternates the runs, and results.ts formats them.
  *
  * - cases/: the benchmark definitions
- * - common/servers/: the test bed, and the stacks that cases share
+ * - servers/: the test bed, and the stacks that cases share
  * - load/: the load generators (wrk, sysbench and mysql2)
  * - peers/: the systems to compare with, such as Group Replication and HAProxy
  * - capacity/, large/: resource measurements, and helpers for large databases
@@ -13,66 +13,40 @@ import { reasonOf } from '../../common/terminal/reports.ts';
 import { chosen, tableText, list, say, untilInterrupted } from '../../drills/command.ts';
 import { checkPrerequisites, CONDITIONS } from '../../drills/production/conditions.ts';
 import {
-  circumstancesNow,
+  figuresIn,
   hardware,
+  originNow,
   readFigures,
-  type Circumstances,
+  type Origin,
 } from '../figures/tables/record.ts';
 import { writeFigures } from '../figures/tables/writer.ts';
-import { backup } from './cases/backup.ts';
-import { besideBaseline } from './cases/baseline.ts';
-import { batchFailover, batchFailoverUnthrottled } from './cases/batch-failover.ts';
-import { capacity, capacityOfShards } from './cases/capacity.ts';
+import { batchFailover } from './cases/batch-failover.ts';
+import { capacity } from './cases/capacity.ts';
 import { failoverMemory } from './cases/failover-memory.ts';
 import { failoverSteps } from './cases/failover-steps.ts';
-import { failover } from './cases/failover.ts';
-import { flowControlCost } from './cases/flow-control.ts';
 import { gatewayMemory } from './cases/gateway-memory.ts';
 import { largeDatabase } from './cases/large-database.ts';
 import { migrationPause } from './cases/migration-pause.ts';
 import { migration } from './cases/migration.ts';
-import { connections, pageCached, pageRedis } from './cases/pages.ts';
 import { PEER_CASES } from './cases/peers.ts';
-import { deep, pageMysql } from './cases/reads.ts';
 import { recovery } from './cases/recovery.ts';
 import { replay } from './cases/replay.ts';
-import { shardDown } from './cases/shard-down.ts';
-import { skewedKill } from './cases/skewed-kill.ts';
 import { verify } from './cases/verify.ts';
 import { workingSet } from './cases/working-set.ts';
-import { mixed, post } from './cases/writes.ts';
 import { HEADS, rowsOf, type CaseResult } from './results.ts';
 import type { BenchContext, Case } from './rounds.ts';
 import { SlowDisk, supportsSlowDisk } from './servers/slow-disk.ts';
 import { TestBed } from './servers/test-bed.ts';
 
 /** All cases, in the order in which they run. */
-export const CASES: readonly Case[] = [
-  pageCached,
-  pageRedis,
-  connections('on'),
-  connections('off'),
-  pageMysql,
-  post(1),
-  post(16),
-  post(256),
-  mixed('on'),
-  mixed('off'),
+const CASES: readonly Case[] = [
   gatewayMemory,
-  flowControlCost,
   batchFailover,
-  batchFailoverUnthrottled,
-  failover,
   failoverSteps,
   failoverMemory,
   capacity,
-  capacityOfShards,
-  shardDown,
-  deep,
-  backup,
   replay,
   workingSet,
-  skewedKill,
   verify,
   largeDatabase,
   recovery,
@@ -84,53 +58,44 @@ export const CASES: readonly Case[] = [
 export interface BenchOptions extends Pick<BenchContext, 'pairs' | 'seconds' | 'gigabytes'> {
   /** Whether the figures are also recorded for the documentation. */
   readonly keep: boolean;
-  /**
-   * The directory of another holdfast checkout to compare with. If set, the cases in
-   * cases/baseline.ts replace the standard cases.
-   */
-  readonly baseline?: string;
   readonly production?: boolean;
 }
 
 /** `npm run bench`: runs the named cases, or lists all cases if none is named. */
 export async function bench(options: BenchOptions, names: readonly string[]): Promise<number> {
-  const { baseline, production = false } = options;
+  const { production = false } = options;
   if (production && options.keep)
     throw new UsageError(
       '--keep records only the standard conditions: omit --keep or --production.',
     );
-  if (baseline !== undefined && options.keep) {
-    throw new UsageError('--keep records only the standard cases: omit --keep or --baseline.');
-  }
-  const all = baseline === undefined ? CASES : besideBaseline(baseline);
-  const suites = suitesOf(all);
+  const suites = suitesOf(CASES);
   if (names.length === 0) {
     list([
-      ...all,
+      ...CASES,
       ...[...suites].map(([name, caseNames]) => ({ name, says: caseNames.join(', ') })),
     ]);
     return EXIT.ok;
   }
   const named = chosen(
     names.flatMap((name) => suites.get(name) ?? name),
-    all,
+    CASES,
     'case',
   );
   const cases = production ? forProduction(named, names) : forThisMachine(named, names);
-  const circumstances = options.keep ? circumstancesNow() : undefined;
+  const origin = options.keep ? originNow() : undefined;
   const signal = untilInterrupted('The measurement was interrupted.');
-  let testBed = await TestBed.create(signal, say, production);
+  let testBed = new TestBed(signal, say, production);
   const results: CaseResult[] = [];
   try {
     for (const [
       index,
-      { name, says, suite, hasSlowDisk = false, hasSlowReads, run },
+      { name, suite, hasSlowDisk = false, hasSlowReads, run },
     ] of cases.entries()) {
       const last = cases[index - 1];
       const isOtherSuite = last && (suite !== last.suite || (hasSlowReads ?? last.hasSlowReads));
       if (isOtherSuite || testBed.invalidBecause !== undefined) {
         await testBed.end();
-        testBed = await TestBed.create(signal, say, production);
+        testBed = new TestBed(signal, say, production);
       }
       if (
         hasSlowReads ??
@@ -145,11 +110,11 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
         await run({ ...options, testBed, signal, say: progress }).then(
           (rows) => {
             const broken = testBed.invalidBecause;
-            return broken === undefined ? { name, says, rows } : { name, says, rows: [], broken };
+            return broken === undefined ? { name, rows } : { name, rows: [], broken };
           },
           (error: unknown) => {
             signal.throwIfAborted();
-            return { name, says, rows: [], broken: reasonOf(error) };
+            return { name, rows: [], broken: reasonOf(error) };
           },
         ),
       );
@@ -158,7 +123,7 @@ export async function bench(options: BenchOptions, names: readonly string[]): Pr
     // Report the completed cases even after Ctrl-C.
     if (results.length > 0) report(results, options);
     await testBed.end();
-    if (circumstances !== undefined) keep(results, circumstances, options);
+    if (origin !== undefined) keep(results, origin, options);
   }
   return results.some(({ broken }) => broken !== undefined) ? EXIT.failed : EXIT.ok;
 }
@@ -206,7 +171,7 @@ function suitesOf(cases: readonly Case[]): ReadonlyMap<string, readonly string[]
 
 const LEGEND = `
 The paired ratio is the median of each round's ratio. CPU is the time of all servers per operation.
-Comparisons of sysbench rates with peers or a baseline checkout include the replicas' catch-up.
+Comparisons of sysbench rates with peers include the replicas' catch-up.
 Data is in the temporary directory, so on a memory file system, syncs cost nothing. TMPDIR moves it.
 `;
 
@@ -229,14 +194,14 @@ function report(
 /** Replaces the recorded results of these cases. */
 function keep(
   results: readonly CaseResult[],
-  circumstances: Circumstances,
+  origin: Origin,
   { pairs, seconds }: BenchOptions,
 ): void {
   const options = `--pairs ${pairs} --seconds ${seconds}`;
   const all = readFigures();
   const measured = results
     .filter(({ broken }) => broken === undefined)
-    .map((result) => ({ ...result, ...circumstances, options }));
-  const byName = [...(all.rates ?? []), ...measured].map((one) => [one.name, one] as const);
+    .map(({ name, rows }) => ({ name, options, ...origin, rows: figuresIn(rows) }));
+  const byName = [...all.rates, ...measured].map((one) => [one.name, one] as const);
   writeFigures({ ...all, rates: [...new Map(byName).values()] });
 }

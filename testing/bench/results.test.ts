@@ -30,7 +30,7 @@ test("a benchmark's result table shows the measurements, and whether each perfor
   const rows = [
     { ...rowOf('page', 'requests/s', [90_000, 92_469], limit), p99Ms: 1.234 },
     { ...rowOf('gap', 'ms', [512], { what: 'low', values: [205], target: ['≤', 2] }), failed: 3 },
-    rowOf('copy', 'MB/s', [62.04]),
+    rowOf('copy', 'MB', [62.04]),
   ];
   assert.deepEqual(rowsOf({ name: 'case', rows }), [
     [
@@ -42,7 +42,7 @@ test("a benchmark's result table shows the measurements, and whether each perfor
       '≥ 0.9: met',
     ],
     ['', 'gap: 512 ms, 3 failed', 'low: 205', '2.50', '2.50', '≤ 2: missed'],
-    ['', 'copy: 62.0 MB/s', '', '', '', ''],
+    ['', 'copy: 62.0 MB', '', '', '', ''],
   ]);
   const broken = { name: 'case', rows: [], broken: 'no disk.' };
   assert.deepEqual(rowsOf(broken), [['case', 'failed: no disk.']]);

@@ -5,7 +5,6 @@ export type Unit =
   | 'µs'
   | 'ms'
   | 's'
-  | 'MB/s'
   | 'transactions/s'
   | 'bytes'
   | 'MB'
@@ -64,8 +63,6 @@ export function rowOf(what: string, unit: Unit, values: readonly number[], limit
 /** The result of one benchmark case. */
 export interface CaseResult {
   readonly name: string;
-  /** The case's one-line description. */
-  readonly says?: string;
   readonly rows: readonly Row[];
   /** The reason why the case could not be measured. */
   readonly broken?: string;

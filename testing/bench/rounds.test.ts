@@ -27,21 +27,13 @@ test('a benchmark warms up each variant, runs each variant once per round, and r
   );
 });
 
-test('a row of the benchmark report shows the median and range of all runs, and the ratio to the baseline', () => {
-  const limit = {
-    what: 'hello',
-    results: [result(100), result(100), result(100)],
-    target: ['≥', 0.9],
-  } as const;
-  assert.deepEqual(loadRow('page', [result(90, 1), result(80), result(10, 2)], limit), {
+test('a row of the benchmark report shows the median and range of all runs', () => {
+  assert.deepEqual(loadRow('page', [result(90, 1), result(80), result(10, 2)]), {
     what: 'page',
     value: 80,
     unit: 'requests/s',
     range: [10, 90],
     p99Ms: 8,
     failed: 3,
-    beside: { what: 'hello', value: 100 },
-    ratio: 0.8,
-    target: ['≥', 0.9],
   });
 });

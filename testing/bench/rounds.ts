@@ -1,8 +1,6 @@
 import { median } from '../../common/values/median.ts';
 import type { LoadResult } from './load/result.ts';
-import type { Traffic } from './load/traffic.ts';
-import { wrk } from './load/wrk.ts';
-import { rowOf, type Row, type RatioGoal } from './results.ts';
+import { rowOf, type Row } from './results.ts';
 import type { TestBed } from './servers/test-bed.ts';
 
 /** The test bed and the options that every benchmark case receives. */
@@ -12,7 +10,7 @@ export interface BenchContext {
   readonly pairs: number;
   /** The duration of each run. */
   readonly seconds: number;
-  /** The database size, for cases such as `backup` and `large-database`. */
+  /** The database size, for cases such as `large-database`. */
   readonly gigabytes: number;
   readonly signal: AbortSignal;
   /** Prints a progress message. */
@@ -43,26 +41,10 @@ export interface Case {
 }
 
 /** One side of a benchmark comparison. The subjects of a case are measured in turns. */
-export interface Subject {
+interface Subject {
   readonly what: string;
   readonly run: (seconds: number, signal: AbortSignal) => Promise<LoadResult>;
-  /** Skips the warm-up, because another subject warms up the same servers. */
-  readonly isWarm?: boolean;
 }
-
-/** The default number of clients, enough to keep two cores busy. */
-const CLIENTS = 64;
-
-/** Returns a subject that sends HTTP requests as fast as the server responds. */
-export const http = (
-  { testBed, clients = CLIENTS }: Pick<BenchContext, 'testBed'> & { readonly clients?: number },
-  what: string,
-  url: string,
-  traffic: Traffic,
-): Subject => ({
-  what,
-  run: (seconds, signal) => wrk(testBed, { url, traffic, clients, seconds }, signal),
-});
 
 /**
  * Returns the duration of the unmeasured warm-up run. V8 needs about 8 seconds to optimize the
@@ -99,7 +81,7 @@ export async function alternate<const C extends readonly Subject[]>(
   subjects: C,
   { pairs, seconds, signal, say }: Omit<BenchContext, 'testBed' | 'gigabytes'>,
 ): Promise<Results<C>> {
-  for (const { what, run } of subjects.filter(({ isWarm }) => isWarm !== true)) {
+  for (const { what, run } of subjects) {
     say(`${what}: warming up`);
     await run(warmUpFor(seconds), signal);
   }
@@ -107,22 +89,11 @@ export async function alternate<const C extends readonly Subject[]>(
   return results as unknown as Results<C>;
 }
 
-const rates = (results: readonly LoadResult[]): readonly number[] =>
-  results.map(({ perSecond }) => perSecond);
-
-/** Builds the result row of one subject, optionally with another subject as the baseline. */
-export function loadRow(
-  what: string,
-  results: readonly LoadResult[],
-  limit?: {
-    readonly what: string;
-    readonly results: readonly LoadResult[];
-    readonly target?: RatioGoal;
-  },
-): Row {
-  const beside = limit === undefined ? undefined : { ...limit, values: rates(limit.results) };
+/** Summarizes the runs of one subject as a result row. */
+export function loadRow(what: string, results: readonly LoadResult[]): Row {
+  const rates = results.map(({ perSecond }) => perSecond);
   return {
-    ...rowOf(what, 'requests/s', rates(results), beside),
+    ...rowOf(what, 'requests/s', rates),
     p99Ms: median(results.map(({ p99Ms }) => p99Ms)),
     failed: results.reduce((sum, { failed }) => sum + failed, 0),
   };

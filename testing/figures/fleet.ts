@@ -5,11 +5,11 @@
 import { spawnSync } from 'node:child_process';
 import { programPath } from '../../common/paths.ts';
 import { verdictsOf, type Outcome } from '../../drills/results.ts';
-import { circumstancesNow, readFigures } from './tables/record.ts';
+import { originNow, readFigures } from './tables/record.ts';
 import { writeFigures } from './tables/writer.ts';
 
 const [target = 'local', ...options] = process.argv.slice(2);
-const { commit, machine } = circumstancesNow();
+const origin = originNow();
 const where = target === 'local' ? ['--production'] : ['--target', target];
 const drill = ['drill', 'gateway-fleet', '--no-time-limits', '--json', ...where, ...options];
 const { stdout, status } = spawnSync(process.execPath, [programPath('cli/main.ts'), ...drill], {
@@ -24,6 +24,6 @@ if (verdict === undefined || aborts === undefined)
 
 const all = readFigures();
 const writeGapMs = Math.round(verdict.figures.longestWriteGapMs);
-const run = { commit, machine, writeGapMs, aborts: Number(aborts) };
+const run = { ...origin, writeGapMs, aborts: Number(aborts) };
 writeFigures({ ...all, fleet: { ...all.fleet, [target]: run } });
 process.exitCode = status ?? 1;

@@ -1,7 +1,7 @@
 /*
  * `npm run figures` reruns the benchmarks and drills behind the figures in the documentation.
- * plan.ts lists the commands, and record.ts defines the stored results. writer.ts saves them and
- * regenerates the documents with bench-tables.ts and drill-tables.ts.
+ * plan.ts lists the commands, and tables/record.ts defines the stored results. tables/writer.ts
+ * saves them, and regenerates the documents.
  */
 import { Argument, Command } from 'commander';
 import { programPath } from '../../common/paths.ts';

@@ -6,13 +6,7 @@ import type { DrillOptions } from '../../drills/options.ts';
 import { figuresOf } from '../../drills/results.ts';
 import { OwnStack } from '../../drills/stack/temporary-stack.ts';
 import { measureFootprint } from './footprint.ts';
-import {
-  circumstancesNow,
-  merged,
-  readFigures,
-  type Circumstances,
-  type StackFigures,
-} from './tables/record.ts';
+import { merged, originNow, readFigures, type Origin, type StackFigures } from './tables/record.ts';
 import { writeFigures } from './tables/writer.ts';
 
 /** The argument of `npm run measure` that selects startup time and idle resource usage. */
@@ -23,31 +17,18 @@ const REST_MS = 30_000;
 
 /** `npm run measure`: runs drills and records their results in the documentation. */
 export async function measure(options: DrillOptions, names: readonly string[]): Promise<number> {
-  const circumstances = circumstancesNow();
-  let all = readFigures();
-  if (options.target === 'local' && (names.includes(STACK) || names.includes('all'))) {
-    all = { ...all, stack: { ...circumstances, ...(await measureStack()) } };
-    writeFigures(all);
-  }
-  if (options.target !== 'local' && names.includes(STACK))
-    say('Skipped: stack, which measures only a local installation.');
+  const origin = originNow();
+  if (names.includes(STACK) || names.includes('all'))
+    writeFigures({ ...readFigures(), stack: { ...origin, ...(await measureStack()) } });
   const drills = names.filter((name) => name !== STACK);
   if (drills.length === 0) return EXIT.ok;
-  const { outcomes, passed } = await runDrills(options, drills);
-  writeFigures(
-    merged(
-      all,
-      figuresOf(outcomes).map((figures) => ({
-        ...circumstances,
-        target: options.target,
-        ...figures,
-      })),
-    ),
-  );
+  const { outcomes, passed } = await runDrills({ ...options, target: 'local' }, drills);
+  const measured = figuresOf(outcomes).map((figures) => ({ ...origin, ...figures }));
+  writeFigures(merged(readFigures(), measured));
   return passed ? EXIT.ok : EXIT.failed;
 }
 
-async function measureStack(): Promise<Omit<StackFigures, keyof Circumstances>> {
+async function measureStack(): Promise<Omit<StackFigures, keyof Origin>> {
   await using own = await OwnStack.create({}, (line) => say(`  | ${line}`));
   const signal = untilInterrupted('The measurement was interrupted.');
   const stack = await own.start(signal);

@@ -32,12 +32,10 @@ export const STEPS: readonly Step[] = [
   bench('--pairs 1', 'gateway-memory'),
   bench('--pairs 3 --seconds 2', 'capacity'),
   bench('--pairs 1 --seconds 60', 'batch-failover'),
-  bench('--pairs 20 --seconds 2', 'flow-control-cost'),
   bench('--pairs 3 --seconds 2 --gigabytes 1', 'recovery'),
   bench('--pairs 1 --gigabytes 1', 'large-database'),
   bench('--pairs 1 --seconds 600 --gigabytes 0.5', 'replay'),
   bench('--pairs 3 --seconds 120 --gigabytes 2', 'working-set'),
-  bench('--pairs 1 --seconds 120 --gigabytes 0.5', 'skewed-kill'),
   bench('--pairs 7 --seconds 5 --gigabytes 2', 'verify'),
   bench('--pairs 5 --gigabytes 5', 'migration'),
   bench('--pairs 3', 'migration-pause'),
@@ -47,11 +45,11 @@ export const STEPS: readonly Step[] = [
  * Drops the recorded results that no command in {@link STEPS} measures, because they would go
  * stale.
  */
-export function onlyPlanned({ stack, drills, rates = [], fleet = {} }: AllFigures): AllFigures {
+export function onlyPlanned({ stack, drills, rates, fleet }: AllFigures): AllFigures {
   const names = new Set(STEPS.flatMap((step) => step.names));
   return {
     stack,
-    drills: drills.filter(({ drill, target }) => target === 'local' && names.has(drill)),
+    drills: drills.filter(({ drill }) => names.has(drill)),
     rates: rates.filter(({ name }) => names.has(name)),
     fleet,
   };

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { ROOT } from '../../common/paths.ts';
 import { onlyPlanned } from './plan.ts';
 import { readFigures } from './tables/record.ts';
-import { DOCUMENTS } from './tables/writer.ts';
+import { DOCUMENTS, onlyPublished } from './tables/writer.ts';
 
 for (const [name, update] of Object.entries(DOCUMENTS)) {
   test(`the measured numbers quoted in ${name} match measurements.json`, (t) => {
@@ -15,6 +15,6 @@ for (const [name, update] of Object.entries(DOCUMENTS)) {
   });
 }
 
-test('measurements.json contains only results that "npm run figures" can measure again', () => {
-  assert.deepEqual(readFigures(), onlyPlanned(readFigures()));
+test('measurements.json contains only results that are published, and that "npm run figures" can measure again', () => {
+  assert.deepEqual(readFigures(), onlyPublished(onlyPlanned(readFigures())));
 });

@@ -1,27 +1,22 @@
 import type { Rule } from '../../cli/options/applicability.ts';
 import type { Invocation } from '../../cli/options/invocation.ts';
-import { UsageError } from '../../common/terminal/command.ts';
 
 const SIZED_BENCHMARKS = new Set([
   'all',
-  'backup',
   'failover-memory',
   'large-database',
   'working-set',
-  'skewed-kill',
   'verify',
   'migration',
   'recovery',
   'replay',
 ]);
-const SINGLE_RUN_BENCHMARKS = new Set(['backup', 'large-database', 'gateway-memory']);
+const SINGLE_RUN_BENCHMARKS = new Set(['large-database', 'gateway-memory']);
 const UNTIMED_BENCHMARKS = new Set([
   ...SINGLE_RUN_BENCHMARKS,
   'migration',
-  'failover',
   'failover-memory',
   'failover-steps',
-  'mysql-primary-kill',
   'peers-kill',
 ]);
 
@@ -47,14 +42,9 @@ const RULES: Readonly<Record<string, (invocation: Invocation) => readonly Rule[]
   ],
 };
 
-/**
- * @returns a warning for each option that has no effect
- * @throws UsageError if the target leaves nothing to measure
- */
+/** @returns a warning for each option that has no effect */
 export function checkOptions(invocation: Invocation): readonly string[] {
-  const { name, target, operands, given } = invocation;
-  if (target === 'kubernetes' && operands.every((one) => one === 'stack'))
-    throw new UsageError('measure stack does not support Kubernetes. Omit --target kubernetes.');
+  const { name, given } = invocation;
   const rules = RULES[name]?.(invocation) ?? [];
   return [...given].flatMap((flag) => {
     const rule = rules.find(([applies, flags]) => applies && flags.includes(flag));

@@ -16,12 +16,8 @@ test('the scripts warn about each option that has no effect, and about no other 
   for (const [line, ...flags] of [
     ['measure stack --json --runs 2', '--json', '--runs'],
     ['simulate --show --seed 2 --seeds 3', '--seeds'],
-    ['bench post-1 --pairs 1 --seconds 1 --gigabytes 2', '--gigabytes'],
-    ['bench backup --pairs 1 --seconds 1 --gigabytes 2', '--pairs', '--seconds'],
+    ['bench capacity --pairs 1 --seconds 1 --gigabytes 2', '--gigabytes'],
+    ['bench large-database --pairs 1 --seconds 1 --gigabytes 2', '--pairs', '--seconds'],
   ] as const)
     assert.deepEqual(superfluousIn(line).toSorted(), flags, line);
-});
-
-test('measure refuses to measure the stack on Kubernetes', () => {
-  assert.throws(() => superfluousIn('measure stack --target kubernetes'), /does not support Kub/);
 });

@@ -1,9 +1,8 @@
 import { join } from 'node:path';
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import { asDrill, PRODUCTION } from '../../cli/drill-commands.ts';
-import { dataPath, decimal, does, MAX_SEED, path, whole } from '../../cli/options/arguments.ts';
+import { dataPath, decimal, does, MAX_SEED, whole } from '../../cli/options/arguments.ts';
 import { invocationOf } from '../../cli/options/invocation.ts';
-import { DEFAULT_NAMESPACE } from '../../common/deployment/kubernetes.ts';
 import { WORK_DIR } from '../../common/paths.ts';
 import { checkOptions } from './applicability.ts';
 
@@ -14,10 +13,6 @@ function addMeasurements(program: Command): void {
     .description('Run drills and record their results in the documentation')
     .argument('<names...>', 'drills to run, "stack" for startup time and idle usage, or "all"')
     .option('--runs <k>', 'number of runs of each drill; medians are reported', whole(1, 1000), 1)
-    .addOption(
-      new Option('--target <where>', 'platform').choices(['local', 'kubernetes']).default('local'),
-    )
-    .option('-n, --namespace <name>', 'Kubernetes namespace of the installation', DEFAULT_NAMESPACE)
     .action(does(async () => (await import('../figures/measure.ts')).measure));
   program
     .command('footprint')
@@ -64,14 +59,9 @@ function addComparisons(program: Command): void {
     .option('--seconds <n>', 'duration of each run, in seconds', whole(1, 600), 5)
     .option(
       '--gigabytes <n>',
-      'data size for "backup", "failover-memory", "large-database", "migration", "recovery", "replay", "skewed-kill", "verify" and "working-set", in GB',
+      'data size for "failover-memory", "large-database", "migration", "recovery", "replay", "verify" and "working-set", in GB',
       decimal(0.1, 100),
       1,
-    )
-    .option(
-      '--baseline <dir>',
-      'compare POST throughput or failover time with another checkout',
-      path,
     )
     .option(...PRODUCTION)
     .option('--keep', 'also record the results, and update the tables that show them')

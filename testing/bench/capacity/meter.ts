@@ -42,17 +42,16 @@ const syncsOf = async ({ port }: ProcessView): Promise<number> => {
 /** Reads the CPU time and fsync counts of each tier of an installation. Linux only. */
 export class Meter {
   readonly #processes: readonly ProcessView[];
-  /** The members of each shard. */
-  readonly #shards: readonly (readonly Member[])[];
+  readonly #members: readonly Member[];
 
-  private constructor(processes: readonly ProcessView[], shards: readonly (readonly Member[])[]) {
+  private constructor(processes: readonly ProcessView[], members: readonly Member[]) {
     this.#processes = processes;
-    this.#shards = shards;
+    this.#members = members;
   }
 
-  static async open(shards: readonly [Stack, ...Stack[]]): Promise<Meter> {
-    const { processes } = await shards[0].status();
-    return new Meter(processes, await Promise.all(shards.map(membersOf)));
+  static async open(stack: Stack): Promise<Meter> {
+    const { processes } = await stack.status();
+    return new Meter(processes, await membersOf(stack, processes));
   }
 
   /** Reads the totals: the mean per member for `primary` and `replica`, the sum for other tiers. */
@@ -60,12 +59,12 @@ export class Meter {
     const cpu = (all: readonly ProcessView[]): number =>
       sum(all.map(({ pid }) => cpuMsOf(pid ?? 0) * 1000));
     const totals = new Map([['nginx CPU', cpuSecondsOf(/nginx/) * 1e6]]);
-    for (const tier of ['web', 'web-1', 'redis', 'gateway']) {
+    for (const tier of ['web', 'web-1', 'redis']) {
       const processes = this.#processes.filter(({ kind, name }) => tier === kind || tier === name);
       totals.set(`${tier} CPU`, cpu(processes));
     }
     for (const role of ['primary', 'replica']) {
-      const members = this.#shards.flat().filter((member) => member.role === role);
+      const members = this.#members.filter((member) => member.role === role);
       const fsyncs = await Promise.all(members.map(({ sql }) => valueOf(sql, FSYNCS)));
       const proxies = members.flatMap(({ syncProxy }) => syncProxy ?? []);
       const proxySyncs = await Promise.all(proxies.map(syncsOf));
@@ -80,27 +79,27 @@ export class Meter {
    * @throws Error if a replica does not catch up
    */
   async untilApplied(): Promise<void> {
-    for (const members of this.#shards) {
-      const primary = members.find(({ role }) => role === 'primary');
-      if (primary === undefined) throw new Error('A shard has no primary.');
-      const sessions = members.map(({ sql }) => sql);
-      await replicated(primary.sql, sessions);
-    }
+    const primary = this.#members.find(({ role }) => role === 'primary');
+    if (primary === undefined) throw new Error('The stack has no primary.');
+    const sessions = this.#members.map(({ sql }) => sql);
+    await replicated(primary.sql, sessions);
   }
 
   [Symbol.dispose](): void {
-    for (const { sql } of this.#shards.flat()) sql.destroy();
+    for (const { sql } of this.#members) sql.destroy();
   }
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 
-async function membersOf(shard: Stack): Promise<readonly Member[]> {
-  const { processes } = await shard.status();
+async function membersOf(
+  stack: Stack,
+  processes: readonly ProcessView[],
+): Promise<readonly Member[]> {
   const members = processes.filter(({ kind }) => kind === 'mysql');
   return await Promise.all(
     members.map(async (member) => {
-      const sql = await shard.root(member.name);
+      const sql = await stack.root(member.name);
       await sql.query(
         "UPDATE performance_schema.setup_instruments SET enabled = 'YES' WHERE name = ?",
         [RELAY_LOG],

@@ -5,8 +5,8 @@ import { connectSql } from '../../../drills/harness/sql.ts';
 import { primaryMovedFrom, primaryOf } from '../../../drills/stack/table.ts';
 import { rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
-import { APPLICATION, application, startLoneGateway } from '../servers/application.ts';
-import { stack } from '../servers/stack.ts';
+import { APPLICATION, application } from '../servers/application.ts';
+import { sharedStack } from '../servers/stack.ts';
 
 const CLIENTS = 4;
 const ROWS = 2000;
@@ -49,7 +49,7 @@ async function loadAndKill(
   { testBed, seconds, signal, say }: BenchContext,
   connections: readonly Connection[],
 ): Promise<Figures> {
-  const { stack: running } = await stack(testBed);
+  const running = await sharedStack(testBed);
   const [light, batches]: [number[], number[]] = [[], []];
   const stop = new AbortController();
   const writing = Promise.all(
@@ -80,10 +80,10 @@ async function loadAndKill(
   return { ...before, lag: Math.min(...lags), pauseMs: Math.max(...light) };
 }
 
-async function measure(context: BenchContext, port: number): Promise<readonly Row[]> {
+async function measure(context: BenchContext): Promise<readonly Row[]> {
   const { testBed, pairs, signal, say } = context;
-  const { stack: running } = await stack(testBed);
-  const { password } = await application(testBed);
+  const running = await sharedStack(testBed);
+  const { password, gatewayPort: port } = await application(testBed);
   const login = { host: LOOPBACK, port, user: APPLICATION, password, database: APPLICATION };
   const runs: Figures[] = [];
   for (let run = 1; run <= pairs; run += 1) {
@@ -118,16 +118,5 @@ async function measure(context: BenchContext, port: number): Promise<readonly Ro
 export const batchFailover: Case = {
   name: 'batch-failover',
   says: `kill -9 of the primary while ${CLIENTS} clients update ${ROWS} rows at a time beside a light writer`,
-  run: async (context) => measure(context, (await application(context.testBed)).gatewayPort),
-};
-
-export const batchFailoverUnthrottled: Case = {
-  name: 'batch-failover-off',
-  says: 'batch-failover without flow control',
-  run: async (context) => {
-    const { port } = await startLoneGateway(context.testBed, 60, {
-      GATEWAY_FLOW_CONTROL_SECONDS: '0',
-    });
-    return measure(context, port);
-  },
+  run: measure,
 };

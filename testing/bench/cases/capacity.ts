@@ -7,13 +7,29 @@ import { portsFrom } from '../../../platform/local/stack/layout.ts';
 import { Cursors } from '../../../service/resource/parameters.ts';
 import { costRows, type Workload } from '../capacity/costs.ts';
 import { Meter, valueOf } from '../capacity/meter.ts';
-import { get, trafficOf, type TrafficRequest } from '../load/traffic.ts';
-import { wrk } from '../load/wrk.ts';
+import { startUncachedNginx } from '../capacity/uncached-nginx.ts';
+import { wrk, type HttpRequest } from '../load/wrk.ts';
 import { rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
-import { threeShards } from '../servers/sharded-stack.ts';
-import { PAGE, ROWS, stack } from '../servers/stack.ts';
-import { POST, PROPERTY } from './writes.ts';
+import { ROWS, sharedStack } from '../servers/stack.ts';
+
+const PROPERTY = {
+  address: '12 Station Street, Ironbark',
+  suburb_name: 'Ironbark',
+  property_type: 'house',
+  bedrooms: 3,
+  bathrooms: 2,
+  carparks: 1,
+  land_size: 600,
+  price: 750_000.5,
+  sold_time: '2016-05-07T10:00:00+10:00',
+  link: 'https://example.com/property/bench',
+};
+
+/** Its row sorts after all pages that the benchmark reads, so those pages do not change. */
+const POST: HttpRequest = { method: 'POST', path: API_PATH, body: JSON.stringify(PROPERTY) };
+
+const get = (path: string): HttpRequest => ({ method: 'GET', path });
 
 const ALL_TIERS = [
   ...['nginx', 'web', 'redis', 'primary', 'replica'].map((tier) => `${tier} CPU`),
@@ -33,7 +49,7 @@ interface Load {
   readonly url: string;
   readonly clients: number;
   /** Generates the requests. Called once per run. */
-  readonly requests: (seconds: number) => readonly TrafficRequest[];
+  readonly requests: (seconds: number) => readonly HttpRequest[];
 }
 
 const workload = (
@@ -43,8 +59,7 @@ const workload = (
 ): Workload => ({
   what,
   totals: ALL_TIERS,
-  run: (seconds) =>
-    wrk(testBed, { url, clients, seconds, traffic: trafficOf(requests(seconds)) }, signal),
+  run: (seconds) => wrk(testBed, { url, clients, seconds, requests: requests(seconds) }, signal),
 });
 
 const posts = (context: BenchContext, url: string, clients: number): Workload =>
@@ -57,7 +72,7 @@ const randomTime = (): string =>
   new Date(1000 * randomInt(Date.UTC(2007, 0) / 1000, Date.UTC(2016, 0) / 1000)).toISOString();
 
 /** Returns a PUT request with new values for every seeded row. */
-const updates = (): readonly TrafficRequest[] =>
+const updates = (): readonly HttpRequest[] =>
   Array.from({ length: ROWS }, (_, index) => ({
     method: 'PUT',
     path: `${API_PATH}/${index + 1}`,
@@ -67,7 +82,7 @@ const updates = (): readonly TrafficRequest[] =>
 /** Pages of ten rows after random cursors, so that every cache misses. */
 function uncachedPages(context: BenchContext, running: Stack): Workload {
   const cursors = new Cursors(running.password('cookie'));
-  const page = (): TrafficRequest => {
+  const page = (): HttpRequest => {
     const after = cursors.write({ sortedBy: randomTime().slice(0, 19).replace('T', ' '), id: 1 });
     return get(`${API_PATH}?after=${after}&limit=10`);
   };
@@ -126,8 +141,10 @@ export const capacity: Case = {
   name: 'capacity',
   says: 'CPU time and fsyncs of each tier per write and per read',
   run: async (context) => {
-    const { stack: running, url, uncachedUrl } = await stack(context.testBed);
-    const firstPage = { clients: 64, requests: () => [get(PAGE)] };
+    const running = await sharedStack(context.testBed);
+    const url = running.urls[0] ?? '';
+    const uncachedUrl = await startUncachedNginx(context.testBed, running);
+    const firstPage = { clients: 64, requests: () => [get(`${API_PATH}?start=0&limit=10`)] };
     const workloads = [
       ...[1, 16, 256].map((clients) => posts(context, url, clients)),
       feedEntries(context, running),
@@ -136,21 +153,8 @@ export const capacity: Case = {
       workload(context, 'page in the service cache', { ...firstPage, url: uncachedUrl }),
       uncachedPages(context, running),
     ];
-    using meter = await Meter.open([running]);
+    using meter = await Meter.open(running);
     const costs = await costRows(meter, workloads, context);
     return [...costs, ...(await sizeRows(running, context.signal))];
-  },
-};
-
-export const capacityOfShards: Case = {
-  name: 'capacity-shards',
-  notInProduction: 'it has several shards',
-  says: 'CPU time and fsyncs of each tier per POST and per uncached page, with three shards',
-  run: async (context) => {
-    const shards = await threeShards(context.testBed);
-    const [first] = shards;
-    const workloads = [posts(context, first.urls[0] ?? '', 256), uncachedPages(context, first)];
-    using meter = await Meter.open(shards);
-    return await costRows(meter, workloads, context);
   },
 };

@@ -5,7 +5,7 @@ import { writeThroughKill } from '../load/write-gap.ts';
 import { rowOf } from '../results.ts';
 import { inRounds, type Case } from '../rounds.ts';
 import { connectApplication, createApplication } from '../servers/application.ts';
-import { startStack } from '../servers/own-stack.ts';
+import { startStack } from '../servers/stack.ts';
 
 const TABLE = 'failover_memory';
 const HEALTH_MS = 60_000;

@@ -7,7 +7,7 @@ import { wallClock, writeThroughKill } from '../load/write-gap.ts';
 import { rowOf } from '../results.ts';
 import type { Case } from '../rounds.ts';
 import { connectApplication, createApplication } from '../servers/application.ts';
-import { startStack } from '../servers/own-stack.ts';
+import { startStack } from '../servers/stack.ts';
 
 const TABLE = 'failover_steps';
 const HEALTH_MS = 60_000;

@@ -1,11 +1,9 @@
 import { rm } from 'node:fs/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { DRILL_LOAD, type LoadOptions, startLoad } from '../../../drills/api/load/load.ts';
 import { newMarker } from '../../../drills/run.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
 import type { OwnStack } from '../../../drills/stack/temporary-stack.ts';
 import { fill, requireSpace } from '../large/fill.ts';
-import { type Observed, Observer } from '../large/observer.ts';
 import {
   TIMEOUT_MS,
   backupIdle,
@@ -14,10 +12,10 @@ import {
   purgeBinlogs,
   reseed,
 } from '../large/operations.ts';
-import { peakRss } from '../large/usage.ts';
-import { type RatioGoal, type Row, type Unit, figure, rowOf } from '../results.ts';
+import { noteTransientPeaks, peakRss } from '../large/usage.ts';
+import { type Row, type Unit, figure, rowOf } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
-import { startStack } from '../servers/own-stack.ts';
+import { startStack } from '../servers/stack.ts';
 
 /** The ratio of the large database's size to the baseline's. */
 const SCALE = 10;
@@ -34,13 +32,13 @@ const LOAD: LoadOptions = {
 };
 const NODE_PROCESSES = new Set(['operator', 'backup', 'web', 'gateway']);
 
-/** A phase with load but no operation. It gives the baseline for the binary log upload interval. */
-const LOAD_ONLY = 'load only';
-const LOAD_ONLY_MS = 20_000;
+/** How often the memory of short-lived processes is read. */
+const POLL_MS = 500;
 
 /** The results for one database size. */
 interface Figures {
-  readonly operations: ReadonlyMap<string, Observed>;
+  /** The duration of each operation. */
+  readonly seconds: ReadonlyMap<string, number>;
   /** Peak RSS by process. */
   readonly megabytes: ReadonlyMap<string, number>;
   readonly failovers: number;
@@ -108,62 +106,49 @@ async function underLoad(
   const now = (): number => performance.now();
   const notes = () => (): void => undefined;
   const load = startLoad({ urls: stack.urls, marker: newMarker(), now, notes }, LOAD);
-  const observer = new Observer(stack);
-  const operations = new Map<string, Observed>();
-  const observe = async (what: string, operation: () => Promise<unknown>): Promise<void> => {
-    const observed = await observer.during(operation);
-    operations.set(what, observed);
-    say(`${what}: ${progressText(observed)}`);
+  const megabytes = new Map<string, number>();
+  using _ = setInterval(() => noteTransientPeaks(megabytes), POLL_MS);
+  const seconds = new Map<string, number>();
+  const time = async (what: string, operation: () => Promise<unknown>): Promise<void> => {
+    say(what);
+    const startedAt = now();
+    await operation();
+    seconds.set(what, (now() - startedAt) / 1000);
   };
   const { dataDir } = own;
   const restored = `${dataDir}-restored`;
   try {
-    await observe(LOAD_ONLY, () => sleep(LOAD_ONLY_MS, undefined, { signal }));
-    await observe('re-seed', () => reseed(stack, signal));
-    await observe('verified backup', () => holdfast(own, ['backup', '--data', dataDir], signal));
-    await observe('prune and check', () => backupIdle(stack, signal));
+    await time('re-seed', () => reseed(stack, signal));
+    await time('verified backup', () => holdfast(own, ['backup', '--data', dataDir], signal));
+    await time('prune and check', () => backupIdle(stack, signal));
     const restore = ['restore', '--data', restored, '--of', dataDir];
-    await observe('restore', () => holdfast(own, restore, signal));
+    await time('restore', () => holdfast(own, restore, signal));
     const { all } = await load.stop();
     const failures = all.flatMap(({ failure }) => failure ?? []);
     if (failures.length > 0) say(`the first failed request: ${failures[0]}`);
-    return { operations, megabytes: observer.peaks, requests: all.length, failed: failures.length };
+    return { seconds, megabytes, requests: all.length, failed: failures.length };
   } finally {
     await load.stop();
     await rm(restored, { recursive: true, force: true });
   }
 }
 
-const progressText = ({ seconds, cpuSeconds, gapSeconds, loadAverage }: Observed): string =>
-  `${figure(seconds)} s, ${figure(cpuSeconds)} s of CPU time, longest upload interval ` +
-  `${figure(gapSeconds)} s, load average ${figure(loadAverage)}`;
-
 function rowsFor(large: Figures, small: Figures, gigabytes: number): readonly Row[] {
   const size = sizeText(gigabytes);
   const smaller = sizeText(gigabytes / SCALE);
-  const row = (what: string, unit: Unit, of: (one: Figures) => unknown, target?: RatioGoal): Row =>
+  const row = (what: string, unit: Unit, of: (one: Figures) => unknown, maxRatio: number): Row =>
     rowOf(what, unit, [Number(of(large))], {
       what: smaller,
       values: [Number(of(small))],
-      ...(target && { target }),
+      target: ['≤', maxRatio],
     });
   const total = (of: (one: Figures) => number): number[] => [of(large) + of(small)];
-  const rowsOfOperation = (what: string): readonly Row[] => {
-    const of = (key: keyof Observed) => (one: Figures) => one.operations.get(what)?.[key];
-    const times = [
-      row(`${what}, ${size}`, 's', of('seconds'), ['≤', SCALE]),
-      row(`${what}, CPU time`, 's', of('cpuSeconds'), ['≤', SCALE]),
-    ];
-    return [
-      ...(what === LOAD_ONLY ? [] : times),
-      row(`${what}, longest upload interval`, 's', of('gapSeconds')),
-      row(`${what}, load average`, 'count', of('loadAverage')),
-    ];
-  };
   return [
-    ...[...large.operations.keys()].flatMap(rowsOfOperation),
+    ...[...large.seconds.keys()].map((what) =>
+      row(`${what}, ${size}`, 's', ({ seconds }) => seconds.get(what), SCALE),
+    ),
     ...[...large.megabytes.keys()].map((name) =>
-      row(`peak RSS of ${name}`, 'MB', ({ megabytes }) => megabytes.get(name), ['≤', FLAT]),
+      row(`peak RSS of ${name}`, 'MB', ({ megabytes }) => megabytes.get(name), FLAT),
     ),
     rowOf(
       'failovers, both sizes',

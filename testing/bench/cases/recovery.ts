@@ -7,7 +7,7 @@ import { fill, requireSpace } from '../large/fill.ts';
 import { TIMEOUT_MS } from '../large/operations.ts';
 import { figure, rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
-import { startStack } from '../servers/own-stack.ts';
+import { startStack } from '../servers/stack.ts';
 
 const SMALL_BYTES = 50e6;
 const WRITERS = 16;

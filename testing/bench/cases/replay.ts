@@ -8,7 +8,7 @@ import { resetTable, runWorkload } from '../load/sysbench.ts';
 import { rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
 import { createApplication, logIn, type Login } from '../servers/application.ts';
-import { startStack } from '../servers/own-stack.ts';
+import { startStack } from '../servers/stack.ts';
 
 /** The size of a sysbench row with its secondary index. */
 const ROW_BYTES = 250;

@@ -4,18 +4,24 @@ import { join } from 'node:path';
 import type { RowDataPacket } from 'mysql2/promise';
 import { until } from '../../../common/async/wait.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
+import { fetchJson } from '../../../common/system/http.ts';
 import { signalProcess } from '../../../common/system/processes.ts';
+import type { BackupView } from '../../../data/backup/status.ts';
 import { startCli } from '../../../drills/harness/cli.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
 import { primaryOf, withSql } from '../../../drills/stack/table.ts';
 import type { OwnStack } from '../../../drills/stack/temporary-stack.ts';
-import { backupStatus } from './observer.ts';
+import { portsFrom } from '../../../platform/local/stack/layout.ts';
 
 /* The operations that the `large-database` benchmark times. */
 
 /** A generous timeout, whose only purpose is to end a hung benchmark. */
 export const TIMEOUT_MS = 4 * 3600 * 1000;
 const POLLING = { timeoutMs: TIMEOUT_MS, everyMs: 500 };
+const STATUS_MS = 10_000;
+
+const backupStatus = async ({ basePort }: Stack): Promise<BackupView> =>
+  (await fetchJson(portsFrom(basePort).backup, '/status', STATUS_MS)) as BackupView;
 
 /** Waits until every transaction committed so far can be restored from the backup. */
 export async function binlogsUploaded(stack: Stack, signal: AbortSignal): Promise<void> {

@@ -44,13 +44,6 @@ function processTree(): readonly Descendant[] {
   return tree;
 }
 
-/**
- * Returns the CPU time of the process tree. Unlike elapsed time, it is barely affected by other
- * load on the machine.
- */
-export const cpuSeconds = (): number =>
-  processTree().reduce((sum, { ticks }) => sum + ticks, 0) / TICKS_PER_SECOND;
-
 /** The CPU time so far of the processes whose command line matches. */
 export const cpuSecondsOf = (pattern: RegExp): number =>
   processTree()

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { LOOPBACK } from '../../../common/names.ts';
-import { argvOf, run, RunError } from '../../../common/system/run.ts';
+import { argvOf, run } from '../../../common/system/run.ts';
 import { findSysbench } from '../../../platform/local/programs/programs.ts';
 import { APPLICATION, type Login } from '../servers/application.ts';
 import type { TestBed } from '../servers/test-bed.ts';
@@ -80,34 +79,4 @@ export async function runWorkload(
     p99Ms: Number(/99th percentile: +([\d.]+)/.exec(report)?.[1]),
     failed: 0,
   };
-}
-
-const RESTART_MS = 200;
-
-/**
- * Runs a sysbench workload through a failover, and returns the transactions of each second.
- * sysbench crashes when it reconnects, so it is left to exit at an error, and is started again.
- */
-export async function runPerSecond(
-  testBed: TestBed,
-  login: Login,
-  { script, clients }: Workload,
-  seconds: number,
-): Promise<{ readonly rates: readonly number[]; readonly failures: number }> {
-  const rates = Array.from({ length: seconds }, () => 0);
-  const beganAt = performance.now();
-  let failures = 0;
-  for (let at = 0; at < seconds; at = Math.round((performance.now() - beganAt) / 1000)) {
-    const options = [`--threads=${clients}`, `--time=${seconds - at}`, '--report-interval=1'];
-    const report = await sysbench(testBed, login, [...script, ...options, 'run']).catch(
-      async (error: unknown) => {
-        if (!(error instanceof RunError)) throw error;
-        failures += 1;
-        return await sleep(RESTART_MS, error.output, { signal: testBed.signal });
-      },
-    );
-    for (const [, second, rate] of report.matchAll(/^\[ (\d+)s \].* tps: ([\d.]+)/gm))
-      rates[at + Number(second) - 1] = Number(rate);
-  }
-  return { rates, failures };
 }

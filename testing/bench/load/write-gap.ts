@@ -18,13 +18,12 @@ export interface WriteGap {
 }
 
 /**
- * Ends a primary while one client writes continuously.
- * @param victim the process to kill, or a function that replaces the primary
+ * Kills a primary while one client writes continuously.
  * @param write resolves when a write is acknowledged, after reconnecting and retrying if necessary
  * @throws any error of `write`
  */
 export async function writeThroughKill(
-  victim: number | (() => Promise<unknown>),
+  pid: number,
   write: (signal: AbortSignal) => Promise<unknown>,
   outer: AbortSignal,
 ): Promise<WriteGap> {
@@ -35,8 +34,7 @@ export async function writeThroughKill(
   const kill = async (): Promise<void> => {
     await sleep(WARM_UP_MS, undefined, { signal });
     killedAt = wallClock();
-    if (typeof victim === 'number') process.kill(victim, 'SIGKILL');
-    else await victim();
+    process.kill(pid, 'SIGKILL');
   };
   const writeOn = async (): Promise<void> => {
     for (let last = wallClock(); last < Math.max(doneAt, longest.endedAt + AFTER_MS);) {

@@ -7,16 +7,15 @@ import { CACHE_DIR } from '../../../common/paths.ts';
 import { canFetch } from '../../../platform/local/programs/fetch.ts';
 import { findWrk } from '../../../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../../harness/directory.ts';
-import { trafficOf } from './traffic.ts';
-import { wrk } from './wrk.ts';
+import { wrk, type HttpRequest } from './wrk.ts';
 
 const LIMIT = { timeout: 60_000 };
 const RESPONSE_MS = 5;
-const TRAFFIC = trafficOf([
+const REQUESTS: readonly HttpRequest[] = [
   { method: 'GET', path: '/page?start=0' },
   { method: 'POST', path: '/rows', body: '{"a":"b c"}' },
   { method: 'GET', path: '/missing' },
-]);
+];
 
 test('wrk sends every request, and counts those that failed', LIMIT, async (t) => {
   const program = await findWrk({ cacheDir: CACHE_DIR, report: () => undefined, signal: t.signal });
@@ -47,8 +46,9 @@ test('wrk sends every request, and counts those that failed', LIMIT, async (t) =
     server.closeAllConnections();
   });
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const options = { url, traffic: TRAFFIC, clients: 4, seconds: 1 };
-  const result = await wrk({ wrk: program, directory: () => directory }, options, t.signal);
+  const options = { url, requests: REQUESTS, clients: 4, seconds: 1 };
+  const testBed = { find: async () => program, directory: () => directory };
+  const result = await wrk(testBed, options, t.signal);
   const post = 'POST /rows {"a":"b c"} application/json';
   assert.deepEqual([...seen.keys()].sort(), ['GET /missing  ', 'GET /page?start=0  ', post]);
   const counts = [...seen.values()];

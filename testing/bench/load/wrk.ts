@@ -1,9 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Problem } from '../../../common/errors/problem.ts';
 import { argvOf, run } from '../../../common/system/run.ts';
+import { findWrk } from '../../../platform/local/programs/programs.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import type { LoadResult } from './result.ts';
-import type { TrafficRequest, Traffic } from './traffic.ts';
 
 /**
  * The request timeout in seconds. It exceeds the longest time that the API service keeps a write
@@ -11,10 +12,19 @@ import type { TrafficRequest, Traffic } from './traffic.ts';
  */
 const TIMEOUT_S = 15;
 
-export interface LoadOrder {
+export interface HttpRequest {
+  readonly method: 'GET' | 'POST' | 'PUT';
+  /** The URL path, including the query string. */
+  readonly path: string;
+  /** JSON on one line. */
+  readonly body?: string;
+}
+
+interface HttpLoad {
   /** The base URL of the server under test, as `http://HOST:PORT`. */
   readonly url: string;
-  readonly traffic: Traffic;
+  /** They are sent in order, in a loop. */
+  readonly requests: readonly HttpRequest[];
   readonly clients: number;
   readonly seconds: number;
 }
@@ -23,12 +33,17 @@ type Printed = Readonly<Record<'requests' | 'microseconds' | 'failed' | 'p99', n
 
 /** Runs wrk. Each client sends its next request as soon as it gets a response. */
 export async function wrk(
-  { wrk: program, directory }: Pick<TestBed, 'wrk' | 'directory'>,
-  { url, traffic, clients, seconds }: LoadOrder,
+  { find, directory }: Pick<TestBed, 'find' | 'directory'>,
+  { url, requests: sent, clients, seconds }: HttpLoad,
   signal: AbortSignal,
 ): Promise<LoadResult & { readonly requests: number }> {
+  const program = await find(findWrk);
+  if (program === undefined)
+    throw new Problem(
+      'The load generator wrk is not on PATH. Install it, for example with brew install wrk.',
+    );
   const file = join(directory('load'), 'requests.txt');
-  writeFileSync(file, traffic.map(lineOf).join(''));
+  writeFileSync(file, sent.map(lineOf).join(''));
   // Use at most two wrk threads, to leave CPU time for the servers on the same machine.
   const threads = Math.min(2, clients);
   const { stdout } = await run(
@@ -56,5 +71,5 @@ export async function wrk(
   return { perSecond: requests / (microseconds / 1e6), p99Ms: p99 / 1000, failed, requests };
 }
 
-const lineOf = ({ method, path, body = '' }: TrafficRequest): string =>
+const lineOf = ({ method, path, body = '' }: HttpRequest): string =>
   `${method}\t${path}\t${body}\n`;

@@ -1,4 +1,4 @@
-import type { CaseResult } from '../results.ts';
+import type { MeasuredCase } from '../../figures/tables/record.ts';
 import { SLOW_SYNC_MS } from '../servers/slow-disk.ts';
 import { LABELS } from './labels.ts';
 
@@ -63,7 +63,7 @@ const text = (x: number, y: number, content: string, style?: 'title' | 'note'): 
   `<text x="${x}" y="${y}"${style === undefined ? '' : ` class="${style}"`}>${content}</text>`;
 
 /** The bars of a panel share a linear scale that starts at zero. */
-function barsOf({ rows }: CaseResult, x: number): readonly string[] {
+function barsOf({ rows }: MeasuredCase, x: number): readonly string[] {
   const values = SERIES.map(({ what }) => rows.find((row) => row.what === what)?.value);
   const largest = Math.max(...values.map((value) => value ?? 0));
   return SERIES.flatMap(({ color }, index) => {
@@ -80,10 +80,10 @@ function barsOf({ rows }: CaseResult, x: number): readonly string[] {
 
 function sectionOf(
   { heading, panels }: Section,
-  results: readonly CaseResult[],
+  results: readonly MeasuredCase[],
 ): readonly string[] {
   const drawn = panels.flatMap(({ name, title, unit }, index) => {
-    const result = results.find((one) => one.name === name && one.rows.length > 0);
+    const result = results.find((one) => one.name === name);
     if (result === undefined)
       throw new Error(`The chart needs the results of ${name}. Run npm run bench -- peers --keep.`);
     const x = LEFT + index * PANEL;
@@ -98,7 +98,7 @@ function sectionOf(
  * default durability mode, through the gateway. The slow disk appears once its cases have results.
  * @throws Error if a benchmark on the local disk has no results
  */
-export function peersChart(results: readonly CaseResult[]): string {
+export function peersChart(results: readonly MeasuredCase[]): string {
   const hasSlowDisk = SLOW_DISK.panels.every(({ name }) =>
     results.some((one) => one.name === name),
   );

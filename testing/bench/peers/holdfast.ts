@@ -3,14 +3,14 @@ import type { RowDataPacket } from 'mysql2/promise';
 import { until } from '../../../common/async/wait.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Durability } from '../../../common/mysql/durability.ts';
-import { ROOT } from '../../../common/paths.ts';
+import { programPath } from '../../../common/paths.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
 import { run } from '../../../common/system/run.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
 import type { ComparisonView } from '../../../operator/compare/view.ts';
 import { portsFrom, syncProxyName } from '../../../platform/local/stack/layout.ts';
 import { createApplication } from '../servers/application.ts';
-import { startStack } from '../servers/own-stack.ts';
+import { startStack } from '../servers/stack.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import type { Cluster, PeerMember, Topology } from './cluster.ts';
 import { Suspension } from './suspension.ts';
@@ -28,26 +28,17 @@ export interface Holdfast extends Cluster {
   readonly reload: (setting: string) => Promise<unknown>;
 }
 
-/**
- * Starts an installation without the web tier, and otherwise with default settings.
- * @param checkout the directory of the holdfast checkout to run
- */
-export const holdfast = (
-  testBed: TestBed,
-  durability: Durability = 'synced',
-  checkout: string = ROOT,
-): Promise<Holdfast> =>
-  testBed.part(`${durability} cluster of ${checkout}`, async () => {
-    testBed.say(`starting holdfast from ${checkout}, durability ${durability}`);
+/** Starts an installation without the web tier, and otherwise with default settings. */
+export const holdfast = (testBed: TestBed, durability: Durability = 'synced'): Promise<Holdfast> =>
+  testBed.part(`${durability} cluster`, async () => {
+    testBed.say(`starting holdfast, durability ${durability}`);
     const { bufferPoolMiB } = testBed;
     const settings = {
       HOLDFAST_DATABASE_ONLY: 'true',
       ...(bufferPoolMiB && { HOLDFAST_MYSQL_BUFFER_POOL_MIB: String(bufferPoolMiB) }),
-      // Set the durability only for this checkout, because a baseline checkout may predate that
-      // setting.
-      ...(checkout === ROOT && { HOLDFAST_MYSQL_DURABILITY: durability }),
+      HOLDFAST_MYSQL_DURABILITY: durability,
     };
-    const { stack, own } = testBed.use(await startStack(testBed, { settings }, checkout));
+    const { stack, own } = testBed.use(await startStack(testBed, { settings }));
     const suspension = testBed.use(new Suspension());
     const suspend = async (): Promise<void> => {
       if (suspension.isActive) return;
@@ -68,15 +59,13 @@ export const holdfast = (
       signal: testBed.signal,
     };
     await until(wait, async () => {
-      const modes = (await stack.operator())?.members.map(
-        (member) => member.durability ?? 'synced',
-      );
+      const modes = (await stack.operator())?.members.map((member) => member.durability);
       return modes?.every((mode) => mode === durability) === true || null;
     });
     using root = await (await healthy()).primary.root();
     const optionFile = memberDirectory(join(stack.dataDir, 'mysql-0')).settings;
     const cli = (...args: readonly string[]): Promise<unknown> =>
-      run([process.execPath, join(checkout, 'cli/holdfast.cjs'), ...args, '--data', own.dataDir], {
+      run([process.execPath, programPath('cli/holdfast.cjs'), ...args, '--data', own.dataDir], {
         signal: testBed.signal,
         env: own.env,
       });

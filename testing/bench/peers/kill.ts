@@ -54,14 +54,12 @@ async function rowsOf(login: Login, sql: string): Promise<readonly RowDataPacket
 
 /**
  * Kills the primary while one client writes, and waits until all members are healthy again.
- * @param switchover replaces the kill
- * @returns milliseconds from the kill until writes resumed, or the longest pause of a switchover
+ * @returns milliseconds from the kill until writes resumed
  * @throws Error if an acknowledged write is missing afterward
  */
 export async function writeGap(
   { healthy, password }: Cluster,
   signal: AbortSignal,
-  switchover?: () => Promise<unknown>,
 ): Promise<number> {
   const { primary, endpoint } = await healthy();
   const direct = { port: primary.port, password };
@@ -72,15 +70,11 @@ export async function writeGap(
 
   using writer = new Writer({ port: endpoint.port, password });
   await writer.write(signal);
-  const { killedAt, resumedAt, pauseMs } = await writeThroughKill(
-    switchover ?? primary.pid,
-    writer.write,
-    signal,
-  );
+  const { killedAt, resumedAt } = await writeThroughKill(primary.pid, writer.write, signal);
 
   const { port } = (await healthy()).primary;
   const stored = new Set((await rowsOf({ port, password }, 'TABLE writes')).map(({ id }) => id));
   const lost = writer.acknowledged.filter((id) => !stored.has(id));
   if (lost.length > 0) throw new Error(`The failover lost acknowledged rows: ${lost.join(', ')}.`);
-  return switchover === undefined ? resumedAt - killedAt : pauseMs;
+  return resumedAt - killedAt;
 }

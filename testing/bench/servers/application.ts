@@ -8,7 +8,7 @@ import { connectSql, type SqlSession } from '../../../drills/harness/sql.ts';
 import { primaryOf } from '../../../drills/stack/table.ts';
 import { membersFrom } from '../../../platform/local/stack/layout.ts';
 import { GATEWAY_NODE_OPTIONS } from '../../../platform/local/stack/specs/programs.ts';
-import { stack } from './stack.ts';
+import { sharedStack } from './stack.ts';
 import type { TestBed } from './test-bed.ts';
 
 /*
@@ -52,7 +52,7 @@ export interface Application {
 
 export const application = (testBed: TestBed): Promise<Application> =>
   testBed.part('application', async () => {
-    const { stack: running } = await stack(testBed);
+    const running = await sharedStack(testBed);
     const { gateway } = await running.status();
     if (gateway === undefined)
       throw new Problem('This case needs the gateway: set gateway.replicas.');
@@ -66,23 +66,20 @@ export const application = (testBed: TestBed): Promise<Application> =>
 /** Starts an extra gateway on its own port, so that a single process handles all connections. */
 export async function startLoneGateway(
   testBed: TestBed,
-  index = 63,
-  env: Readonly<Record<string, string>> = {},
 ): Promise<{ readonly pid: number; readonly port: number }> {
-  const { stack: running } = await stack(testBed);
+  const running = await sharedStack(testBed);
   const [port = 0, readPort, metricsPort] = await freePorts(3);
   const pid = await testBed.start(
-    `lone-gateway-${index}`,
+    'lone-gateway',
     [process.execPath, ...GATEWAY_NODE_OPTIONS, programPath('gateway/main.ts')],
     {
       HOST: LOOPBACK,
-      GATEWAY_INDEX: String(index),
+      GATEWAY_INDEX: '63',
       GATEWAY_PORT: String(port),
       GATEWAY_READ_PORT: String(readPort),
       METRICS_PORT: String(metricsPort),
       MYSQL_MEMBERS: membersText(membersFrom(running.basePort)),
       MYSQL_SERVICE_PASSWORD: running.password(USERS.service),
-      ...env,
     },
     `http://${LOOPBACK}:${metricsPort}/healthz`,
   );

@@ -1,34 +1,18 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '../../../common/async/wait.ts';
-import { Problem } from '../../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
-import type { Program } from '../../../common/system/run.ts';
 import type { FetchOptions } from '../../../platform/local/programs/fetch.ts';
-import { findPrograms, findWrk } from '../../../platform/local/programs/programs.ts';
 import { type Guardian, ServerProcess, startGuardian } from '../../harness/process.ts';
 import type { SlowDisk } from './slow-disk.ts';
 
 const START_MS = 30_000;
 
-const fetchOptions = (signal: AbortSignal, say: (text: string) => void): FetchOptions => ({
-  cacheDir: CACHE_DIR,
-  report: ({ text }) => say(text),
-  signal,
-});
-
-interface Found {
-  readonly nginx: Program;
-  readonly wrk: Program;
-}
-
 /**
  * Owns the servers and temporary directories of a benchmark. They are cleaned up by {@link
  * TestBed.end}, and also if this process is killed.
  */
-export class TestBed implements Found {
-  readonly nginx: Program;
-  readonly wrk: Program;
+export class TestBed {
   readonly signal: AbortSignal;
   /** Prints a progress message. */
   readonly say: (text: string) => void;
@@ -52,42 +36,15 @@ export class TestBed implements Found {
   readonly #alive = setInterval(() => undefined, 60_000);
   readonly #parts = new Map<string, Promise<unknown>>();
 
-  private constructor(
-    { nginx, wrk }: Found,
-    signal: AbortSignal,
-    say: (text: string) => void,
-    production: boolean,
-  ) {
-    this.production = production;
-    this.nginx = nginx;
-    this.wrk = wrk;
+  constructor(signal: AbortSignal, say: (text: string) => void, production: boolean) {
     this.signal = signal;
     this.say = say;
+    this.production = production;
   }
 
-  /**
-   * Finds or downloads nginx and wrk.
-   * @throws Problem with installation instructions if a program is missing
-   */
-  static async create(
-    signal: AbortSignal,
-    say: (text: string) => void,
-    production: boolean,
-  ): Promise<TestBed> {
-    const fetching = fetchOptions(signal, say);
-    const { nginx } = await findPrograms(fetching);
-    const wrk = await findWrk(fetching);
-    if (wrk === undefined)
-      throw new Problem(
-        'The load generator wrk is not on PATH. Install it, for example with brew install wrk.',
-      );
-    return new TestBed({ nginx, wrk }, signal, say, production);
-  }
-
-  /** Finds or fetches a program that only some cases need. */
-  find<T>(finder: (options: FetchOptions) => Promise<T>): Promise<T> {
-    return finder(fetchOptions(this.signal, this.say));
-  }
+  /** Finds or downloads a program. */
+  readonly find = <T>(finder: (options: FetchOptions) => Promise<T>): Promise<T> =>
+    finder({ cacheDir: CACHE_DIR, report: ({ text }) => this.say(text), signal: this.signal });
 
   /** Starts servers on first use, and caches them under `name` so that cases can share them. */
   part<T>(name: string, make: () => Promise<T>): Promise<T> {

@@ -1,35 +1,36 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
+import { readFileSync } from 'node:fs';
+import { availableParallelism, cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { ROOT } from '../../../common/paths.ts';
-import { UsageError } from '../../../common/terminal/command.ts';
 import type { DrillFigures } from '../../../drills/results.ts';
-import type { CaseResult } from '../../bench/results.ts';
+import type { Row } from '../../bench/results.ts';
 
 /* The recorded results, docs/reference/measurements.json. The documents are generated from it. */
 
 export const FIGURES = join(ROOT, 'docs/reference/measurements.json');
 
-/** When, on which commit and on which hardware something was measured. */
-export interface Circumstances {
-  /** The date in ISO format, such as `2026-12-17`. */
-  readonly date: string;
+/** The commit and the hardware on which something was measured. */
+export interface Origin {
   readonly commit: string;
   readonly machine: string;
-  /** The one-minute load average. */
-  readonly load: number;
 }
 
-export type MeasuredDrill = DrillFigures & Circumstances & { readonly target: string };
+export type MeasuredDrill = DrillFigures & Origin;
 
-export interface MeasuredCase extends CaseResult, Circumstances {
+/** The parts of a benchmark's result row that a table can show. */
+export type Figure = Pick<Row, 'what' | 'value' | 'unit' | 'beside' | 'cpuUs' | 'proxyCpuUs'> &
+  Partial<Pick<Row, 'range'>>;
+
+export interface MeasuredCase extends Origin {
+  readonly name: string;
   /** The benchmark's command-line options, such as `--pairs 5 --seconds 3`. */
   readonly options: string;
+  readonly rows: readonly Figure[];
 }
 
 /** Startup time and resource usage of an idle stack. */
-export interface StackFigures extends Circumstances {
+export interface StackFigures extends Origin {
   readonly startSeconds: number;
   /** Proportional set size of all processes. */
   readonly mebibytes: number;
@@ -38,29 +39,39 @@ export interface StackFigures extends Circumstances {
 }
 
 /** One run of the drill `gateway-fleet`. */
-export interface FleetFigures extends Pick<Circumstances, 'commit' | 'machine'> {
+export interface FleetFigures extends Origin {
   readonly writeGapMs: number;
   /** The number of transactions that were aborted with error 1213. */
   readonly aborts: number;
 }
 
 export interface AllFigures {
-  readonly stack: StackFigures | null;
-  /** The latest result for each drill and platform. */
+  readonly stack: StackFigures;
+  /** The latest result of each drill. */
   readonly drills: readonly MeasuredDrill[];
   /** The latest result of each benchmark. */
-  readonly rates?: readonly MeasuredCase[];
-  readonly fleet?: { readonly local?: FleetFigures; readonly kubernetes?: FleetFigures };
+  readonly rates: readonly MeasuredCase[];
+  readonly fleet: Readonly<Record<'local' | 'kubernetes', FleetFigures>>;
 }
 
 export const readFigures = (): AllFigures =>
   JSON.parse(readFileSync(FIGURES, 'utf8')) as AllFigures;
 
+/** Drops the range of a single run, and each baseline that is a target or has a row of its own. */
+export const figuresIn = (rows: readonly Row[]): readonly Figure[] =>
+  rows.map(({ range, beside, ...row }) => {
+    const isMeasurement =
+      beside?.what !== 'limit' && !rows.some(({ what }) => what === beside?.what);
+    return {
+      ...row,
+      ...(range[0] !== range[1] && { range }),
+      ...(beside && isMeasurement && { beside }),
+    };
+  });
+
 /** Replaces earlier results of the same drills. */
 export function merged(all: AllFigures, measured: readonly MeasuredDrill[]): AllFigures {
-  const drills = [...all.drills, ...measured].map(
-    (one) => [`${one.target} ${one.drill}`, one] as const,
-  );
+  const drills = [...all.drills, ...measured].map((one) => [one.drill, one] as const);
   return { ...all, drills: [...new Map(drills).values()] };
 }
 
@@ -71,23 +82,12 @@ export const hardware = (): string =>
 const git = (...args: string[]): string =>
   execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).trim();
 
-/**
- * Returns the current date, commit and hardware, to record with a measurement.
- * @throws UsageError outside a git checkout, where results cannot be recorded
- */
-export function circumstancesNow(): Circumstances {
-  if (!existsSync(join(ROOT, '.git'))) {
-    throw new UsageError(
-      'Recording results in the documentation requires a git checkout of holdfast. ' +
-        'Use npx holdfast drill --json, or npm run bench without --keep.',
-    );
-  }
+/** The current commit and hardware, to record with a measurement. */
+export function originNow(): Origin {
   // Ignore changes to the documentation, which earlier measurements may have rewritten.
   const changes = git('diff', '--name-only', 'HEAD', '--', ':!docs', ':!*.md');
   return {
-    date: new Date().toISOString().slice(0, 10),
     commit: git('rev-parse', '--short', 'HEAD') + (changes === '' ? '' : '-dirty'),
     machine: hardware(),
-    load: Math.round(loadavg()[0] ?? 0),
   };
 }
