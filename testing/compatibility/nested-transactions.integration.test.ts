@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
-import { ROOT } from '../../common/paths.ts';
 import { Child, type Launch } from '../../drills/gateway/child.ts';
 import { JDK, MAVEN, missingToolchains } from '../../drills/gateway/toolchains.ts';
 import { connectSql } from '../../drills/harness/sql.ts';
@@ -113,7 +112,7 @@ test(
     const launch = await buildJava(context, 'Spring and jOOQ', 'nested');
     await using servers = new AsyncDisposableStack();
     const stock = servers.adopt(await Stock.start(), (one) => one.stop());
-    const bed = servers.adopt(await startBed(ROOT), (one) => one.stop());
+    const bed = servers.adopt(await startBed(), (one) => one.stop());
     await stock.root.query(`CREATE DATABASE shop; CREATE USER shop IDENTIFIED BY '${SHOP.password}';
     GRANT ALL ON shop.* TO shop`);
     const faults = { switchover: () => bed.switchover(), kill: () => bed.fail('SIGKILL') };

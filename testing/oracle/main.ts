@@ -3,7 +3,7 @@
  * (standalone, default) MySQL server and through the gateway across a fault, and compares them.
  *
  * - `generate/` creates random schemas and scripts, and `plan.ts` chooses their fault points.
- * - `common/servers/` starts the servers and injects faults. `client/` is an independent MySQL client.
+ * - `servers/` starts the servers and injects faults. `client/` is an independent MySQL client.
  * - `oracle.ts` runs a round, `judge/` compares its results, and `shrink.ts` minimizes failures.
  */
 
@@ -35,14 +35,12 @@ const command = new Command('npm run oracle --')
   .option('--points <n>', 'fault points for each script (default: all)', count)
   .option('--without-fault <n>', 'further sessions on each port', count, 100)
   .option('--shrink <n>', 'how many failures to shrink', count, 8)
-  .option('--checkout <directory>', 'the holdfast to test (default: this one)')
   .option('--mysql <directory>', 'the bin directory of another MySQL series')
   .option('--out <directory>', 'for the .sql files of failures', 'drill-reports/oracle')
   .parse();
 const options = command.opts<
   Record<'seed' | 'sessions' | 'faults' | 'withoutFault' | 'shrink', number> & {
     points?: number;
-    checkout?: string;
     mysql?: string;
     out: string;
   }
@@ -115,7 +113,7 @@ if (options.mysql !== undefined) {
   if (!existsSync(join(options.mysql, 'mysqld'))) command.error(`${options.mysql} has no mysqld.`);
   process.env['PATH'] = `${resolve(options.mysql)}${delimiter}${process.env['PATH']}`;
 }
-const oracle = await Oracle.start(options.checkout);
+const oracle = await Oracle.start();
 try {
   print(`MySQL ${(await testPrograms()).mysqld.version}, seed ${options.seed}`);
   process.exitCode = await run(

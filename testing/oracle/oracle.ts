@@ -34,16 +34,13 @@ export class Oracle {
     this.bed = bed;
   }
 
-  /**
-   * Starts the stock server and the cluster.
-   * @param checkout the holdfast source directory to test, by default this repository
-   */
-  static async start(checkout = `${import.meta.dirname}/../..`): Promise<Oracle> {
+  /** Starts the stock server and the cluster. */
+  static async start(): Promise<Oracle> {
     const [stock, bed] = await Promise.all([
       // Give the stock server the same foreign key option as the cluster's members. Without the
       // option, MySQL 9.7.4 skips foreign key actions in REPLACE.
       Stock.start(['--loose-innodb-native-foreign-keys=ON']),
-      startBed(checkout),
+      startBed(),
     ]);
     await bed.asRoot(CONTENTION_SCHEMA);
     return new Oracle(stock, bed);

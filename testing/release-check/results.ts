@@ -43,8 +43,6 @@ function resultsIn(path: string): readonly Result[] {
 export function readResults(directory: string): Results {
   const results = globSync(`**/${FILE}`, { cwd: directory })
     .flatMap((file) => resultsIn(join(directory, file)))
-    // The results of 0.5.0 identify no source.
-    .filter((result) => 'source' in result)
     .sort((a, b) => a.endedAt - b.endedAt);
   return Map.groupBy(results, ({ row }) => row);
 }

@@ -31,7 +31,7 @@ export interface Row {
 export const placeOf = ({ name }: Row): Place => name.split('/')[0] as Place;
 
 const ALONE =
-  /cpu-shortage|saturated|replica-lagging|overload|fleet|proof\/bench|dashboard\/(dashboard|shards)/;
+  /cpu-shortage|saturated|replica-lagging|overload|fleet|testing\/bench|dashboard\/(dashboard|shards)/;
 
 const DRILL_ROWS: readonly Row[] = DRILLS.map((variant) => {
   const { name, level, place, kind, drill } = variant;

@@ -33,5 +33,4 @@ for (const [what, before, after] of [
     '| A | `koa-kill` | 0 of 12,000 requests failed |\n| B | `all-kill` | not yet |',
   ],
 ] as const)
-  test(`updates the quoted figure for ${what}`, () =>
-    assert.equal(withQuotes(before, ALL), after));
+  test(`updates the quoted figure for ${what}`, () => assert.equal(withQuotes(before, ALL), after));

@@ -1,9 +1,6 @@
-import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import type { Connection } from 'mysql2/promise';
 import { primaryOf } from '../../harness/cluster.ts';
-import type { GatewayBed } from '../../harness/gateway.ts';
+import { GatewayBed } from '../../harness/gateway.ts';
 import type { TestMember } from '../../harness/servers.ts';
 import { select } from './databases.ts';
 
@@ -16,22 +13,9 @@ const CAPACITY = `SET GLOBAL max_connections = 2000, GLOBAL table_open_cache = 4
   GLOBAL stored_program_definition_cache = 2000, GLOBAL innodb_file_per_table = OFF`;
 const ROOT_CONNECTIONS = 8;
 
-/** The path of the gateway harness in this version, then in earlier releases. */
-const HARNESS_PATHS = ['testing/harness/gateway.ts', 'harness/gateway.ts'];
-
-/** Imports the gateway test harness from the holdfast source tree at `checkout`. */
-export async function loadHarness(checkout: string): Promise<typeof GatewayBed> {
-  const path = HARNESS_PATHS.map((one) => resolve(checkout, one)).find((one) => existsSync(one));
-  if (path === undefined) throw new Error(`${checkout} has no ${HARNESS_PATHS.join(' or ')}`);
-  const url = pathToFileURL(path);
-  const module = (await import(url.href)) as { readonly GatewayBed: typeof GatewayBed };
-  return module.GatewayBed;
-}
-
-/** Starts the members, the operator and two gateways from the code in `checkout`. */
-export async function startBed(checkout: string): Promise<GatewayBed> {
-  const harness = await loadHarness(checkout);
-  const bed = await harness.start();
+/** Starts the members, the operator and two gateways. */
+export async function startBed(): Promise<GatewayBed> {
+  const bed = await GatewayBed.start();
   await Promise.all([bed.startGateway(0), bed.startGateway(1), settle(bed)]);
   return bed;
 }
