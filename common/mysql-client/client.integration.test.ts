@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { promote } from '../../testing/fixtures/service/promote.ts';
+import { promote } from '../../testing/harness/promote.ts';
 import { openReplication, value } from '../../testing/harness/replication.ts';
 import { type TestMember, startMembers } from '../../testing/harness/servers.ts';
 import { USERS } from '../names.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { promote } from '../../testing/fixtures/service/promote.ts';
+import { promote } from '../../testing/harness/promote.ts';
 import { openReplication } from '../../testing/harness/replication.ts';
 import { type TestMember, startMembers } from '../../testing/harness/servers.ts';
 import { DATABASE as database } from '../names.ts';

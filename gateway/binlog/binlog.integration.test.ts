@@ -6,7 +6,6 @@ import { EVENT } from '../../common/binlog/format.ts';
 import { USERS } from '../../common/names.ts';
 import { argvOf, run as runProgram } from '../../common/system/run.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { bed } from '../../testing/fixtures/gateway/shared-bed.ts';
 import { anotherPrimary } from '../../testing/harness/cluster.ts';
 import { SHOP } from '../../testing/harness/gateway.ts';
 import { testPrograms, type TestMember } from '../../testing/harness/servers.ts';
@@ -14,6 +13,7 @@ import { slowTest } from '../../testing/tiers.ts';
 import { integer, join } from '../protocol/packets.ts';
 import { BinlogClient, CDC } from '../testing/binlog-client.ts';
 import { outcomeOf, rows, run, value } from '../testing/queries.ts';
+import { bed } from '../testing/shared-bed.ts';
 import { REPLICATION } from './request.ts';
 
 const OPTIONS = { timeout: 180_000 };

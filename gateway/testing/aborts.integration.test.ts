@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
-import { bed, session } from '../../testing/fixtures/gateway/shared-bed.ts';
 import { outcomeOf, rows, run } from './queries.ts';
+import { bed, session } from './shared-bed.ts';
 
 /**
  * Statements whose errors a framework may ignore, each with its outcome (`ok` or an error number)

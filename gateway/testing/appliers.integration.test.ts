@@ -3,9 +3,9 @@ import { dirname, join } from 'node:path';
 import { before, test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
 import { argvOf, run as runProgram } from '../../common/system/run.ts';
-import { bed, onEachMember, session } from '../../testing/fixtures/gateway/shared-bed.ts';
 import { testPrograms, type TestMember } from '../../testing/harness/servers.ts';
 import { rows, run, value } from './queries.ts';
+import { bed, onEachMember, session } from './shared-bed.ts';
 
 /* Tests writes that the replicas' appliers would compute differently, or could not apply. */
 

@@ -14,12 +14,12 @@ import { membersText } from '../../common/mysql/members.ts';
 import { makeAuthority, makeCertificate } from '../../common/security/certificate.ts';
 import { argvOf } from '../../common/system/run.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { bed, session } from '../../testing/fixtures/gateway/shared-bed.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { SHOP } from '../../testing/harness/gateway.ts';
 import { testPrograms } from '../../testing/harness/servers.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { outcomeOf, rows, run, untilRunning, value } from './queries.ts';
+import { bed, session } from './shared-bed.ts';
 import { startWriters } from './writers.ts';
 
 /*

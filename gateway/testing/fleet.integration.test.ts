@@ -4,10 +4,10 @@ import { before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { bed, session } from '../../testing/fixtures/gateway/shared-bed.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { FIND_SESSION } from '../procedures/sessions.ts';
 import { outcomeOf, rows, run, value } from './queries.ts';
+import { bed, session } from './shared-bed.ts';
 
 /*
  * Failovers with many sessions: idle sessions, and transactions that depend on each other's locks.

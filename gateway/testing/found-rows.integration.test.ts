@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
-import { bed } from '../../testing/fixtures/gateway/shared-bed.ts';
 import { startPlainServer } from '../../testing/harness/stock-server.ts';
 import { outcomeOf, rows, run } from './queries.ts';
+import { bed } from './shared-bed.ts';
 
 interface Case {
   readonly before: readonly string[];

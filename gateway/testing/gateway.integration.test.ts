@@ -6,9 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { sameEverywhere } from '../../operator/testing/load.ts';
-import { bed, session, watchHolds } from '../../testing/fixtures/gateway/shared-bed.ts';
 import { TEST_PASSWORDS } from '../../testing/harness/servers.ts';
 import { isClosed, outcomeOf, rows, run, untilRunning, value } from './queries.ts';
+import { bed, session, watchHolds } from './shared-bed.ts';
 
 before(async () => {
   await Promise.all([bed.startGateway(0), bed.startGateway(1)]);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
-import { bed, onEachMember, session } from '../../testing/fixtures/gateway/shared-bed.ts';
 import { rows, run } from './queries.ts';
+import { bed, onEachMember, session } from './shared-bed.ts';
 
 /* Tests updates of keyless tables, in which an applier can change one row twice. */
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { freePorts } from '../../drills/harness/ports.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { bed } from '../../testing/fixtures/gateway/shared-bed.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { outcomeOf, rows, run, value } from './queries.ts';
+import { bed } from './shared-bed.ts';
 
 /*
  * SIGSTOP simulates the loss of a gateway's machine: a stopped gateway neither sends data nor

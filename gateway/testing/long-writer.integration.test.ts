@@ -3,10 +3,10 @@ import type { TestContext } from 'node:test';
 import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
 import { ordersOf } from '../../operator/commands.ts';
-import { bed } from '../../testing/fixtures/gateway/shared-bed.ts';
 import { primaryOf, textsOf } from '../../testing/harness/cluster.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { run } from './queries.ts';
+import { bed } from './shared-bed.ts';
 import { startWriters } from './writers.ts';
 
 const DIGITS = `JSON_TABLE('[0,1,2,3,4,5,6,7,8,9]', '$[*]' COLUMNS (n INT PATH '$'))`;

@@ -3,13 +3,13 @@ import { before, test } from 'node:test';
 import type { Connection, ResultSetHeader } from 'mysql2/promise';
 import { EPOCH_TABLE } from '../../common/names.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { bed, onEachMember } from '../../testing/fixtures/gateway/shared-bed.ts';
 import { SHOP } from '../../testing/harness/gateway.ts';
 import { Backend } from '../members/backend.ts';
 import { TAG_MARK } from '../procedures/marks.ts';
 import { ENTER } from '../procedures/sessions.ts';
 import { COM, STATUS } from '../protocol/constants.ts';
 import { outcomeOf, rows, run, untilRunning, value } from './queries.ts';
+import { bed, onEachMember } from './shared-bed.ts';
 
 const session = async (...statements: string[]) =>
   run(await bed.connect({ multipleStatements: true }), ...statements);

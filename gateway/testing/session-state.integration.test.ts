@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { throttlesHeavyWriters } from '../../testing/fixtures/gateway/flow-control.ts';
-import { bed, watchHolds } from '../../testing/fixtures/gateway/shared-bed.ts';
+import { throttlesHeavyWriters } from './heavy-writers.ts';
 import { outcomeOf, rows, run, value } from './queries.ts';
+import { bed, watchHolds } from './shared-bed.ts';
 
 const OPTIONS = {
   multipleStatements: true,

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import type { Connection } from 'mysql2/promise';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { bed, session } from '../../testing/fixtures/gateway/shared-bed.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { SWITCH_TAG } from '../procedures/sessions.ts';
 import { outcomeOf, rows, run, value } from './queries.ts';
+import { bed, session } from './shared-bed.ts';
 
 /* Sessions beyond a gateway's first 64 write under shared GTID tags, which idle sessions give up. */
 

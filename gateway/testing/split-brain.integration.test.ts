@@ -8,8 +8,8 @@ import { promisedEpochHost, USERS } from '../../common/names.ts';
 import { freePorts } from '../../drills/harness/ports.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { Link } from '../../platform/local/links/link.ts';
-import { promote } from '../../testing/fixtures/service/promote.ts';
 import { GatewayBed } from '../../testing/harness/gateway.ts';
+import { promote } from '../../testing/harness/promote.ts';
 import { TEST_PASSWORDS } from '../../testing/harness/servers.ts';
 import { outcomeOf, rows, run, value } from './queries.ts';
 

@@ -6,14 +6,9 @@ import type { Connection } from 'mysql2/promise';
 import { EPOCH_TABLE } from '../../common/names.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { sameEverywhere } from '../../operator/testing/load.ts';
-import {
-  bed,
-  onEachMember,
-  session,
-  watchHolds,
-} from '../../testing/fixtures/gateway/shared-bed.ts';
 import { BARRIER_TABLE, WITHDRAW } from '../procedures/barrier.ts';
 import { outcomeOf, rows, run, untilRunning, value } from './queries.ts';
+import { bed, onEachMember, session, watchHolds } from './shared-bed.ts';
 
 /*
  * Tests that, without a fault, the gateway's read port and write port behave like a direct

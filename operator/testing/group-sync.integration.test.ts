@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Disks } from '../../drills/harness/disks.ts';
-import { moveToOwnDisks } from '../../testing/fixtures/operator/own-disks.ts';
 import {
   cluster,
   insertOn,
@@ -32,6 +31,7 @@ import { slowTest } from '../../testing/tiers.ts';
 import { controlOf } from '../act/context.ts';
 import { changeSource } from '../mysql/source.ts';
 import { sameEverywhere } from './load.ts';
+import { moveToOwnDisks } from './own-disks.ts';
 
 const LIMIT = { timeout: 170_000 };
 const TRACED = { ...LIMIT, skip: NEEDS_STRACE };

@@ -5,13 +5,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { freePorts } from '../../drills/harness/ports.ts';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
-import { promote } from '../../testing/fixtures/service/promote.ts';
 import {
   startCluster,
   takeDown,
   textsOf,
   waitUntilHealthy,
 } from '../../testing/harness/cluster.ts';
+import { promote } from '../../testing/harness/promote.ts';
 import {
   follow,
   openReplication,

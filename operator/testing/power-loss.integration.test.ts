@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { run } from '../../common/system/run.ts';
 import { Disks } from '../../drills/harness/disks.ts';
-import { moveToOwnDisks, powerCycle } from '../../testing/fixtures/operator/own-disks.ts';
 import {
   cluster,
   insertOn,
@@ -27,6 +26,7 @@ import type { TestMember } from '../../testing/harness/servers.ts';
 import { NEEDS_STRACE, strace, SYNC_CALLS } from '../../testing/harness/strace.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { rowsOn, sameEverywhere } from './load.ts';
+import { moveToOwnDisks, powerCycle } from './own-disks.ts';
 import { valueOnEach } from './root.ts';
 
 const missing = Disks.missingPrerequisite();

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
-import { spawnOperator, type OperatorProcess } from '../../testing/fixtures/operator/process.ts';
 import { cluster, operator } from '../../testing/fixtures/operator/shared-cluster.ts';
 import { epochOf, textsOf, waitUntilHealthy } from '../../testing/harness/cluster.ts';
 import type { MemberControl } from '../mysql/control.ts';
 import { checkNothingLost, startLoad, type Load } from './load.ts';
+import { spawnOperator, type OperatorProcess } from './spawn-operator.ts';
 
 const LIMIT = { timeout: 150_000 };
 

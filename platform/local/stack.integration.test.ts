@@ -7,11 +7,11 @@ import { groupMembers, identify, isAlive } from '../../common/system/processes.t
 import { runCli, type RunningCli } from '../../drills/harness/cli.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { attackFrom } from '../../testing/fixtures/attacker.ts';
-import { importDump } from '../../testing/fixtures/dump.ts';
-import { changeUnderLoad } from '../../testing/fixtures/passwords.ts';
 import { TestStack } from '../../testing/fixtures/stack.ts';
+import { changeUnderLoad } from '../../testing/harness/password-rotation.ts';
 import { portsFrom } from './stack/layout.ts';
 import { type RecordedProcess, readRecord } from './supervisor/record.ts';
+import { importDump } from './testing/import-dump.ts';
 
 /** The test timeout, long enough for a busy machine with two cores. */
 const LIMIT = { timeout: 300_000 };

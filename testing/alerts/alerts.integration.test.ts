@@ -13,10 +13,10 @@ import { Disks } from '../../drills/harness/disks.ts';
 import { OwnStack } from '../../drills/stack/temporary-stack.ts';
 import { underLoad } from '../../drills/testing/under-load.ts';
 import { localScrapeConfig } from '../../platform/local/scrape-config.ts';
-import { startPrometheus, type Prometheus } from '../fixtures/prometheus.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import { slowTest } from '../tiers.ts';
 import { CAUSES, type Cause } from './fixtures/causes.ts';
+import { startPrometheus, type Prometheus } from './fixtures/prometheus.ts';
 
 /**
  * The test also loads a copy of the alert rules with all durations divided by this factor, so that

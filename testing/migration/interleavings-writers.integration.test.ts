@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connectSql } from '../../drills/harness/sql.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { NO_TLS, Rig, startServers } from '../fixtures/cutover-rig.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
+import { NO_TLS, Rig, startServers } from './fixtures/cutover-rig.ts';
 
 /* Tests writes that could bypass the source's read-only fence or the locking of accounts. */
 

@@ -13,8 +13,8 @@ import {
 } from '../../data/migrate/cutover/testing/patterns.ts';
 import { sourceServer } from '../../data/migrate/server.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { Rig, NO_TLS, startServers } from '../fixtures/cutover-rig.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
+import { Rig, NO_TLS, startServers } from './fixtures/cutover-rig.ts';
 
 const servers = await startServers();
 const { source, cluster } = servers;

@@ -9,8 +9,8 @@ import { Disks } from '../../drills/harness/disks.ts';
 import { hangCommits } from '../../operator/testing/hung-commits.ts';
 import { readKeptBinlogs } from '../../operator/testing/kept-binlogs.ts';
 import { rowsOn, sameEverywhere } from '../../operator/testing/load.ts';
+import { moveToOwnDisks, powerCycle } from '../../operator/testing/own-disks.ts';
 import { valueOnEach } from '../../operator/testing/root.ts';
-import { moveToOwnDisks, powerCycle } from '../fixtures/operator/own-disks.ts';
 import {
   cluster,
   insertOn,

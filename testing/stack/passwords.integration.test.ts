@@ -12,7 +12,7 @@ import { readSecrets, storedSecrets } from '../../platform/local/stack/data-dire
 import { recordFile } from '../../platform/local/stack/file-store.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
 import type { Checkpoint } from '../../platform/maintenance/passwords/next.ts';
-import { assertRotated } from '../fixtures/passwords.ts';
+import { assertRotated } from '../harness/password-rotation.ts';
 import { checkOut, requiring } from '../releases/release.ts';
 import { slowTest } from '../tiers.ts';
 

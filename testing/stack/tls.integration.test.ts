@@ -23,11 +23,11 @@ import { cloneTls, replicationTls, sessionsWith } from '../../operator/mysql/ses
 import type { Databases } from '../../platform/maintenance/databases/adapter.ts';
 import { ensureDatabase } from '../../platform/maintenance/databases/create.ts';
 import { onPrimary } from '../../platform/maintenance/databases/primary.ts';
-import { startProxy } from '../fixtures/downgrade.ts';
 import { largeGtidSet } from '../fixtures/gtids.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import { value } from '../harness/replication.ts';
 import { type TestMember, startMembers, testPrograms } from '../harness/servers.ts';
+import { startProxy } from './fixtures/tls-hiding-proxy.ts';
 
 /*
  * Tests TLS downgrade protection. Each kind of client connects to a real member twice, the first

@@ -5,11 +5,11 @@ import { connect, createServer, type AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
 import { after, beforeEach, test } from 'node:test';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { startMachine } from '../../../testing/fixtures/machine.ts';
 import { openReplication, value } from '../../../testing/harness/replication.ts';
 import { type TestMember, startMembers } from '../../../testing/harness/servers.ts';
 import type { Endpoint } from '../../mysql/members.ts';
 import { USERS } from '../../names.ts';
+import { startMachine } from '../testing/remote-machine.ts';
 import { askStatus, waitForPromotion } from '../topology/status.ts';
 import { Pool, type PoolOptions, type Results } from './connections.ts';
 

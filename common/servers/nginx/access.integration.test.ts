@@ -6,7 +6,7 @@ import {
   isProblem,
   startNginx,
   startUpstream,
-} from '../../../testing/fixtures/nginx.ts';
+} from '../../../testing/harness/nginx.ts';
 import type { AccessSettings } from './access.ts';
 
 async function start(given: Partial<AccessSettings>) {

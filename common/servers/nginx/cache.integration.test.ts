@@ -9,7 +9,7 @@ import {
   startNginx,
   startUpstream,
   type Seen,
-} from '../../../testing/fixtures/nginx.ts';
+} from '../../../testing/harness/nginx.ts';
 
 const LIMIT = { timeout: 30_000 };
 

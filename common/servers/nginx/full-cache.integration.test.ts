@@ -7,8 +7,8 @@ import { text } from 'node:stream/consumers';
 import { suite, test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { ask, startNginx, startUpstream } from '../../../testing/fixtures/nginx.ts';
-import { NEEDS_MOUNT, SmallVolume } from '../../../testing/fixtures/small-volume.ts';
+import { ask, startNginx, startUpstream } from '../../../testing/harness/nginx.ts';
+import { NEEDS_MOUNT, SmallVolume } from '../../../testing/harness/small-volume.ts';
 import { testNginx } from './health.ts';
 
 const OPTIONS = { skip: NEEDS_MOUNT, timeout: 60_000 };

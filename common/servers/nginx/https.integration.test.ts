@@ -10,8 +10,8 @@ import {
   serialOf,
   startHttpsLoad,
 } from '../../../service/access/testing/https.ts';
-import { ask, isProblem, startNginx, startUpstream } from '../../../testing/fixtures/nginx.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
+import { ask, isProblem, startNginx, startUpstream } from '../../../testing/harness/nginx.ts';
 import { testPrograms } from '../../../testing/harness/servers.ts';
 import type { Certified } from '../../security/certificate.ts';
 import { CertificateStore } from './certificate-store.ts';

@@ -3,7 +3,7 @@ import { Agent } from 'node:http';
 import { test } from 'node:test';
 import { waitFor } from '../../../drills/harness/wait.ts';
 import { startNginxDrain } from '../../../platform/local/nginx.ts';
-import { ask, startNginx, startUpstream } from '../../../testing/fixtures/nginx.ts';
+import { ask, startNginx, startUpstream } from '../../../testing/harness/nginx.ts';
 
 const WRITE = { method: 'POST', path: '/api//a%2Fb?c=%20', body: '{"a":1}' };
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { ask, isProblem, startNginx, startUpstream } from '../../../testing/fixtures/nginx.ts';
+import { ask, isProblem, startNginx, startUpstream } from '../../../testing/harness/nginx.ts';
 import { groupMembers, signalProcess } from '../../system/processes.ts';
 import { testNginx } from './health.ts';
 

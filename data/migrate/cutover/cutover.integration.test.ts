@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { Rig, startServers } from '../../../testing/fixtures/cutover-rig.ts';
+import { Rig, startServers } from '../../../testing/migration/fixtures/cutover-rig.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { ABORTED, LAST_FENCE, UNLOCK } from './testing/patterns.ts';
 

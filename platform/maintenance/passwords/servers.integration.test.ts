@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { USERS } from '../../../common/names.ts';
 import { connectSql } from '../../../drills/harness/sql.ts';
-import { startRedis } from '../../../testing/fixtures/redis.ts';
+import { startRedis } from '../../../testing/harness/redis.ts';
 import { openReplication, value } from '../../../testing/harness/replication.ts';
 import { startMembers, TEST_PASSWORDS } from '../../../testing/harness/servers.ts';
 import { askRedis } from '../../local/redis/client.ts';

@@ -5,14 +5,6 @@ import { membersText } from '../../../common/mysql/members.ts';
 import { API_PATH } from '../../../common/names.ts';
 import { freePorts } from '../../../drills/harness/ports.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import {
-  clientsOf,
-  failOverShard0,
-  sqlOn,
-  stack,
-  startWeb,
-  useThreeShards,
-} from '../../../testing/fixtures/service/sharded-stack.ts';
 import { runService } from '../../../testing/fixtures/service/stack.ts';
 import { value } from '../../../testing/harness/replication.ts';
 import type { TestMember } from '../../../testing/harness/servers.ts';
@@ -22,6 +14,14 @@ import { grow } from '../../shards/grow.ts';
 import { ShardMap } from '../../shards/known-map.ts';
 import { routeOf, shardOfId } from '../../shards/map.ts';
 import { type ApiResponse, ask, sameResponse, statusesOf } from '../http.ts';
+import {
+  clientsOf,
+  failOverShard0,
+  sqlOn,
+  stack,
+  startWeb,
+  useThreeShards,
+} from '../sharded-stack.ts';
 
 // Tests the race conditions in which adding a shard could duplicate or hide a row.
 

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PATH } from '../../../common/names.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { promote } from '../../../testing/fixtures/service/promote.ts';
 import { post, primary, stack, webs } from '../../../testing/fixtures/service/shared-stack.ts';
+import { promote } from '../../../testing/harness/promote.ts';
 import { ask } from '../http.ts';
 
 const LIMIT = { timeout: 120_000 };

@@ -4,6 +4,12 @@ import type { RowDataPacket } from 'mysql2/promise';
 import { API_PATH } from '../../../common/names.ts';
 import { randomFrom } from '../../../common/values/random.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
+import { value } from '../../../testing/harness/replication.ts';
+import { slowTest } from '../../../testing/tiers.ts';
+import { Cursors } from '../../resource/parameters.ts';
+import { fillMergedList } from '../../shards/list.ts';
+import { idRange, shardOfId } from '../../shards/map.ts';
+import { type ApiResponse, type Ask, ask } from '../http.ts';
 import {
   only,
   primaries,
@@ -14,13 +20,7 @@ import {
   startWeb,
   third,
   useThreeShards,
-} from '../../../testing/fixtures/service/sharded-stack.ts';
-import { value } from '../../../testing/harness/replication.ts';
-import { slowTest } from '../../../testing/tiers.ts';
-import { Cursors } from '../../resource/parameters.ts';
-import { fillMergedList } from '../../shards/list.ts';
-import { idRange, shardOfId } from '../../shards/map.ts';
-import { type ApiResponse, type Ask, ask } from '../http.ts';
+} from '../sharded-stack.ts';
 import { addSlowTriggers, slowRow } from '../slow-triggers.ts';
 
 // The API on three shards.

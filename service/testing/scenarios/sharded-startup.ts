@@ -3,16 +3,9 @@ import { test, suite } from 'node:test';
 import { membersText } from '../../../common/mysql/members.ts';
 import { API_PATH } from '../../../common/names.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import {
-  second,
-  single,
-  stack,
-  startWeb,
-  third,
-  useThreeShards,
-} from '../../../testing/fixtures/service/sharded-stack.ts';
 import { idRange } from '../../shards/map.ts';
 import { ask } from '../http.ts';
+import { second, single, stack, startWeb, third, useThreeShards } from '../sharded-stack.ts';
 
 // Tests the health probes and metrics of a newly started API process in an installation with three
 // shards.
