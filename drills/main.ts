@@ -4,7 +4,8 @@
  * stages.ts provides their stacks, run.ts runs one drill, and verdict.ts checks its results.
  *
  * - faults/, chaos/: the local faults, and random sequences of generated faults
- * - stack/: temporary stacks, health checks, and simulated disks and clocks
+ * - stack/, harness/: temporary stacks, health checks, and simulated disks and clocks
+ * - api/, sql/: the HTTP and SQL clients, and the checks of their histories (linearizability.ts)
  * - kubernetes/: the drills for Kubernetes
  * - gateway/, fleet/, sysbench/: drills with SQL clients
  * - production/: the conditions of `--production`
@@ -27,16 +28,24 @@ import { CLUSTER_KINDS, CLUSTER_SCENARIOS } from './kubernetes/scenarios.ts';
 import { clusterIn, type ChaosOptions, type DrillOptions } from './options.ts';
 import { checkPrerequisites, CONDITIONS } from './production/conditions.ts';
 import { RECEIVED_SCENARIOS } from './received.ts';
-import { publish } from './report.ts';
 import { details, isPassed, sumsOf, table, verdictsOf, type Outcome } from './results.ts';
 import { newMarker, removeFleetOf, removeRowsOf, runOnce } from './run.ts';
-import { withoutTimeLimits, type Bounds, type DrillContext, type Scenario } from './scenario.ts';
+import {
+  slackened,
+  withoutTimeLimits,
+  type Bounds,
+  type DrillContext,
+  type Scenario,
+} from './scenario.ts';
 import { SCENARIOS } from './scenarios.ts';
 import { OwnStages, runningStages, type Common, type Stages } from './stages.ts';
-import { judgeMedians, slackened, limitsMedian } from './verdict.ts';
+import { judgeMedians, limitsMedian } from './verdict.ts';
 
 const localScenarios = ({ durability }: DrillOptions): readonly Scenario[] =>
   durability === 'received' ? RECEIVED_SCENARIOS : SCENARIOS;
+
+const printJson = (report: object): void =>
+  void process.stdout.write(`${JSON.stringify(report, undefined, 2)}\n`);
 
 /** `holdfast drill`: runs the named drills, or lists all drills if none is named. */
 export async function drill(options: DrillOptions, names: readonly string[]): Promise<number> {
@@ -60,7 +69,7 @@ export async function drill(options: DrillOptions, names: readonly string[]): Pr
   else if (slack !== 1) say(`All timing limits were multiplied by ${slack} (--slack).`);
   if ('slowdown' in options)
     say(`The clients' pauses were multiplied by ${options.slowdown} (--slowdown).`);
-  publish({ passed, slack, production, outcomes, complaints }, { json });
+  if (json) printJson({ passed, slack, production, outcomes, complaints });
   return passed ? EXIT.ok : EXIT.failed;
 }
 
@@ -166,7 +175,7 @@ export async function runOne<S extends DrillContext>(
   const file = join(out, `${scenario.name}-${stampNow()}.jsonl`);
   try {
     const { outcome } = await runOnce(scenario, stage, { run, marker, file });
-    stages.went(isPassed(outcome) ? 'well' : 'badly');
+    stages.record?.(isPassed(outcome));
     say(details(outcome));
     if (outcome.kind === 'judged') say(`Replay: npx holdfast dashboard ${file}`);
     return outcome;
@@ -192,7 +201,7 @@ export async function chaos(options: ChaosOptions): Promise<number> {
   for (const text of complaints) say(`FAIL: ${text.split('\n')[0]}`);
   const { faults, operations } = totals;
   const sums = { rounds: totals.rounds, ...sumsOf(verdictsOf(rounds)) };
-  publish({ passed, seed, sums, faults, operations, skipped, complaints, changedRows }, { json });
+  if (json) printJson({ passed, seed, sums, faults, operations, skipped, complaints, changedRows });
   return passed ? EXIT.ok : EXIT.failed;
 }
 
@@ -212,9 +221,7 @@ async function chaosOnTarget(options: ChaosOptions): Promise<Chaos> {
     const stages = clusterStages(cluster, common);
     try {
       const stage = await stages.stageFor({ name: 'chaos', needs: 'links' });
-      const result = await runChaos({ ...plan, kinds: CLUSTER_KINDS, load: CLUSTER_LOAD }, stage);
-      stages.went(result.complaints.length === 0 ? 'well' : 'badly');
-      return result;
+      return await runChaos({ ...plan, kinds: CLUSTER_KINDS, load: CLUSTER_LOAD }, stage);
     } finally {
       await stages.end();
     }

@@ -1,8 +1,9 @@
 import { connect } from 'node:net';
-import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { streamOptions, type TlsPeer } from '../common/mysql-client/connections/encryption.ts';
 import { DATABASE, TABLES, USERS } from '../common/names.ts';
 import { storedIn, type StoredProperty } from './api/history/record-requests.ts';
+import { connectSql, type SqlSession } from './harness/sql.ts';
 
 /**
  * Opens a session on a MySQL member. The caller must close it.
@@ -10,13 +11,13 @@ import { storedIn, type StoredProperty } from './api/history/record-requests.ts'
  * variables
  * @param tls if given, TLS is required
  */
-export async function openSession(
+export function openSession(
   port: number,
   password: string,
   user: string = USERS.operator,
   tls?: TlsPeer,
-): Promise<Connection> {
-  const sql = await createConnection({
+): Promise<SqlSession> {
+  return connectSql({
     stream: connect({ host: '127.0.0.1', port, noDelay: true }),
     user,
     password,
@@ -25,10 +26,6 @@ export async function openSession(
     dateStrings: true,
     ...streamOptions(tls),
   });
-  // Ignore errors on an idle connection, such as a member failure. The next statement reports the
-  // error.
-  sql.on('error', () => undefined);
-  return sql;
 }
 
 const PROPERTY = `${DATABASE}.${TABLES.property}`;

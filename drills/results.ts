@@ -47,8 +47,6 @@ export function sumsOf(verdicts: readonly Verdict[]) {
   };
 }
 
-export type Sums = ReturnType<typeof sumsOf>;
-
 /** The median and the maximum of a duration over several runs, in milliseconds. */
 type Time = readonly [median: number, worst: number];
 

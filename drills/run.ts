@@ -74,7 +74,10 @@ async function execute<S extends DrillContext>(
   file: string,
 ): Promise<readonly [Verdict, readonly StoredProperty[]]> {
   const { stack, signal, now, recording } = stage;
-  await stack.waitForHealth(scenario.bounds.healMs === null ? STUCK_MS : HEALTHY_BEFORE_MS, signal);
+  await stack.waitForHealth(
+    scenario.bounds.healMs === undefined ? STUCK_MS : HEALTHY_BEFORE_MS,
+    signal,
+  );
   await scenario.prepare?.(stage);
   await using background = scenario.hasFleet === true ? undefined : await startBackground(stage);
   const loadOptions = (await scenario.fitLoad?.(stage, scenario.load)) ?? scenario.load;
@@ -178,7 +181,7 @@ async function strike<S extends DrillContext>(
     await sleep(beforeMs, undefined, { signal });
     const damage = await scenario.fault(stage);
     const { healMs } = scenario.bounds;
-    const health = await healed(stage, damage, healMs === null ? STUCK_MS : healMs + GRACE_MS);
+    const health = await healed(stage, damage, healMs === undefined ? STUCK_MS : healMs + GRACE_MS);
     await sleep(Math.max(0, damage.lastMs + afterMs - now()), undefined, { signal });
     return { requests: await load.stop(), damage, ...health };
   } finally {

@@ -58,12 +58,12 @@ export type Fault<S extends DrillContext = Stage> = (stage: S) => Promise<Damage
 /** Which requests may fail: none, those on connections of the nginx that was broken, or any. */
 export type AllowedFailures = 'none' | 'on the broken nginx' | 'any';
 
-/** The limits that a drill must stay within. Times are in milliseconds, and null means no limit. */
+/** The limits that a drill must stay within. Times are in milliseconds. An omitted limit does not apply. */
 export interface Bounds {
   readonly failures: AllowedFailures;
-  readonly longestWriteGapMs: number | null;
+  readonly longestWriteGapMs?: number;
   /** The limit for the median of the longest write gaps of several runs. */
-  readonly medianWriteGapMs: number | null;
+  readonly medianWriteGapMs?: number;
   /** The limit for the median of {@link Damage.outageMs} over several runs. */
   readonly medianOutageMs?: number;
   /**
@@ -73,9 +73,9 @@ export interface Bounds {
   readonly aborts?: number;
   /** The limit for {@link Damage.lockedMs}. */
   readonly lockedMs?: number;
-  readonly slowestRequestMs: number | null;
+  readonly slowestRequestMs?: number;
   /** The limit for the recovery time, from {@link Damage.lastMs} until the stack is healthy. */
-  readonly healMs: number | null;
+  readonly healMs?: number;
 }
 
 /** How long the load runs before and after the fault, in milliseconds. */
@@ -164,23 +164,16 @@ export const scenariosOf = <S extends DrillContext>(
   }));
 
 /** No request may fail, and the stack heals within 30 seconds. */
-export const NOTHING_FAILS: Bounds = {
-  failures: 'none',
-  longestWriteGapMs: null,
-  medianWriteGapMs: null,
-  slowestRequestMs: null,
-  healMs: 30_000,
-};
+export const NOTHING_FAILS: Bounds = { failures: 'none', healMs: 30_000 };
 
-/**
- * Removes all timing limits, for a machine of any speed. The stack must still recover eventually.
- */
-export const withoutTimeLimits = ({
+/** Removes all timing limits, for a machine of any speed. The stack must still recover eventually. */
+export const withoutTimeLimits = ({ failures, aborts }: Bounds): Bounds => ({
   failures,
-  aborts,
-}: Pick<Bounds, 'failures' | 'aborts'>): Bounds => ({
-  ...NOTHING_FAILS,
-  failures,
-  healMs: null,
   ...(aborts !== undefined && { aborts }),
+});
+
+/** Relaxes the bounds for a slower machine: multiplies the timing and abort limits by `slack`. */
+export const slackened = ({ failures, ...limits }: Bounds, slack: number): Bounds => ({
+  failures,
+  ...Object.fromEntries(Object.entries(limits).map(([name, limit]) => [name, limit * slack])),
 });

@@ -22,7 +22,7 @@ export interface Stages<S extends DrillContext = Stage> {
    */
   readonly stageFor: (needs: Needs) => Promise<S>;
   /** Reports whether the last drill passed. */
-  readonly went: (how: 'well' | 'badly') => void;
+  readonly record?: (hasPassed: boolean) => void;
   /** Stops every stack that this object started. The caller must always call it. */
   readonly end: () => Promise<void>;
 }
@@ -49,7 +49,6 @@ export const runningStages = (dataDir: string, common: Common): Stages => ({
     if (shards !== undefined) throw refusalOfShards(shards.length, 'Omit --here.');
     return { ...common, own: null, stack };
   },
-  went: () => undefined,
   end: () => Promise.resolve(),
 });
 
@@ -69,7 +68,7 @@ export class OwnStages implements Stages {
   #own: OwnStack | undefined;
   #stage: Stage | undefined;
   #madeFor = '';
-  #isGood = true;
+  #isIntact = true;
 
   constructor(common: Common, options: SharedOptions = {}) {
     this.#options = options;
@@ -80,7 +79,7 @@ export class OwnStages implements Stages {
     const { needs, needsNewStack = false, cache = 'sentinel', durability = 'synced' } = drill;
     const { production = false, hasDiskFaults = false } = this.#options;
     const madeFor = stackKeyOf(drill);
-    const isReusable = !needsNewStack && this.#isGood && this.#madeFor === madeFor;
+    const isReusable = !needsNewStack && this.#isIntact && this.#madeFor === madeFor;
     if (this.#stage !== undefined && isReusable) return this.#stage;
     await this.end();
     const { note, signal } = this.#common;
@@ -91,16 +90,16 @@ export class OwnStages implements Stages {
     );
     note(`Starting a stack in ${this.#own.dataDir} …`);
     // Treat the stack as failed until it has started, so that a failed start keeps its logs.
-    this.#isGood = false;
+    this.#isIntact = false;
     this.#stage = { ...this.#common, own: this.#own, stack: await this.#own.start(signal) };
     if (this.#own.latency !== null) await applyConditions(this.#stage, this.#own.latency);
     this.#madeFor = madeFor;
-    this.#isGood = true;
+    this.#isIntact = true;
     return this.#stage;
   };
 
-  readonly went = (how: 'well' | 'badly'): void => {
-    this.#isGood &&= how === 'well';
+  readonly record = (hasPassed: boolean): void => {
+    this.#isIntact &&= hasPassed;
   };
 
   readonly end = async (): Promise<void> => {
@@ -108,7 +107,7 @@ export class OwnStages implements Stages {
     this.#own = undefined;
     this.#stage = undefined;
     await own?.end();
-    if (this.#isGood) own?.remove();
+    if (this.#isIntact) own?.remove();
     else if (own !== undefined) this.#common.note(`The data and logs are kept in ${own.dataDir}.`);
   };
 }

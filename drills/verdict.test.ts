@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connection, failed, request, requestsOf } from './api/load/testing.ts';
-import { withoutTimeLimits, type Bounds } from './scenario.ts';
-import { judge, judgeMedians, slackened, type Observation } from './verdict.ts';
+import { slackened, withoutTimeLimits, type Bounds } from './scenario.ts';
+import { judge, judgeMedians, type Observation } from './verdict.ts';
 
 const BOUNDS: Bounds = {
   failures: 'none',
@@ -75,10 +75,7 @@ test('a drill run gets one violation for each limit that the run exceeds', () =>
 });
 
 test('a drill run is invalid if no write was acknowledged', () => {
-  const { complaints } = judge(
-    { ...BOUNDS, longestWriteGapMs: null },
-    { ...SEEN, requests: requestsOf() },
-  );
+  const { complaints } = judge({ failures: 'none' }, { ...SEEN, requests: requestsOf() });
   assert.deepEqual(complaints, ['No write was acknowledged, so this run is invalid.']);
 });
 
@@ -116,11 +113,11 @@ test('a repeated drill fails if the median write downtime or the median outage o
 });
 
 test('--slack multiplies every timing limit of a drill, but does not change which requests may fail', () => {
-  assert.deepEqual(slackened({ ...BOUNDS, slowestRequestMs: null }, 2), {
+  assert.deepEqual(slackened(BOUNDS, 2), {
     failures: 'none',
     longestWriteGapMs: 600,
     medianWriteGapMs: 400,
-    slowestRequestMs: null,
+    slowestRequestMs: 6000,
     healMs: 30_000,
   });
 });

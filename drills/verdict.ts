@@ -81,7 +81,7 @@ export function judge(bounds: Bounds, seen: Observation): Verdict {
           ? `${aborts} transactions were aborted; the limit is ${bounds.aborts}.`
           : [],
       ),
-      ...over('The wait for the locked rows', damage.lockedMs ?? 0, bounds.lockedMs ?? null),
+      ...over('The wait for the locked rows', damage.lockedMs ?? 0, bounds.lockedMs),
       ...over('The longest gap between write acknowledgments', gapMs, bounds.longestWriteGapMs),
       ...over('The maximum request latency', slowestMs, bounds.slowestRequestMs),
       ...(healMs === null
@@ -93,10 +93,8 @@ export function judge(bounds: Bounds, seen: Observation): Verdict {
   };
 }
 
-const over = (what: string, ms: number, maxMs: number | null): readonly string[] =>
-  maxMs === null || ms <= maxMs
-    ? []
-    : [`${what} was ${Math.round(ms)} ms; the limit is ${maxMs} ms.`];
+const over = (what: string, ms: number, maxMs = Infinity): readonly string[] =>
+  ms <= maxMs ? [] : [`${what} was ${Math.round(ms)} ms; the limit is ${maxMs} ms.`];
 
 const failureIn = ({ worker, action, startedMs, endedMs, failure }: TimedRequest): string =>
   `A request failed after ${Math.round(endedMs - startedMs)} ms (${action} by ${worker}): ` +
@@ -114,7 +112,7 @@ const firstOf = (texts: readonly string[]): readonly string[] =>
     : [...texts.slice(0, SHOWN), `… and ${texts.length - SHOWN} more of the same kind.`];
 
 export const limitsMedian = ({ medianWriteGapMs, medianOutageMs }: Bounds): boolean =>
-  medianWriteGapMs !== null || medianOutageMs !== undefined;
+  medianWriteGapMs !== undefined || medianOutageMs !== undefined;
 
 /** Checks the medians of several runs against the drill's limits. */
 export function judgeMedians(
@@ -126,21 +124,6 @@ export function judgeMedians(
   const outageMs = median(verdicts.map((verdict) => verdict.outageMs ?? 0));
   return [
     ...over(what, gapMs, medianWriteGapMs),
-    ...over(`The median outage in ${verdicts.length} runs`, outageMs, medianOutageMs ?? null),
+    ...over(`The median outage in ${verdicts.length} runs`, outageMs, medianOutageMs),
   ];
-}
-
-/** Relaxes the bounds for a slower machine: multiplies the timing and abort limits by `slack`. */
-export function slackened(bounds: Bounds, slack: number): Bounds {
-  const times = (ms: number | null): number | null => (ms === null ? null : ms * slack);
-  return {
-    failures: bounds.failures,
-    longestWriteGapMs: times(bounds.longestWriteGapMs),
-    medianWriteGapMs: times(bounds.medianWriteGapMs),
-    ...(bounds.medianOutageMs !== undefined && { medianOutageMs: bounds.medianOutageMs * slack }),
-    ...(bounds.lockedMs !== undefined && { lockedMs: bounds.lockedMs * slack }),
-    ...(bounds.aborts !== undefined && { aborts: bounds.aborts * slack }),
-    slowestRequestMs: times(bounds.slowestRequestMs),
-    healMs: times(bounds.healMs),
-  };
 }

@@ -7,7 +7,7 @@ import type { LoadOptions } from '../api/load/load.ts';
 import { markedRows } from '../queries.ts';
 import { complaintsIn, type Outcome } from '../results.ts';
 import { newMarker, removeRowsOf, runOnce } from '../run.ts';
-import { NOTHING_FAILS, type Calm, type DrillContext, type Fault } from '../scenario.ts';
+import type { Calm, DrillContext, Fault } from '../scenario.ts';
 import type { History } from '../sql/index.ts';
 import { primaryOf, withSql } from '../stack/table.ts';
 import { schedule, type Kind, type Turn } from './faults.ts';
@@ -93,7 +93,7 @@ export async function runChaos<S extends DrillContext>(
       const file = join(outDir, `chaos-seed-${seed}-${marker.split(' ').at(-1)}.jsonl`);
       const underApiLoad = async (fault: Fault<S>): Promise<RoundResult> => {
         markers.push(marker);
-        const bounds = { ...NOTHING_FAILS, failures, healMs };
+        const bounds = { failures, healMs };
         // `play` holds the connections of `--production`, so a round must not open its own.
         const scenario = {
           name,

@@ -1,4 +1,3 @@
-import { Problem } from '../../common/errors/problem.ts';
 import { missingForPreload } from '../harness/preload.ts';
 import type { ChaosOptions } from '../options.ts';
 import type { Stage } from '../scenario.ts';
@@ -42,7 +41,8 @@ export async function runLocalChaos(
       name: 'chaos',
       needs: sqlOnly ? 'its own stack' : 'links',
     });
-    checkPreloaded(stage);
+    const diskFaults = stage.own?.diskFaults ?? null;
+    diskFaults?.checkLoadedBy(hostsOf(stage).running());
     using network = forCuts === undefined ? new Network(hostsOf(stage)) : null;
     await using pool = production ? await Pool.open(stage) : null;
     await using sql = await SqlChecks.start(stage, { ...options, healMs: plan.healMs });
@@ -50,10 +50,10 @@ export async function runLocalChaos(
     const injectors = {
       onUnusedRule: () => void (unused += 1),
       network,
-      diskFaults: stage.own?.diskFaults ?? null,
+      diskFaults,
       untilWriting: sql.untilWriting,
     };
-    const abilities = { cuts: network !== null, diskFaults: injectors.diskFaults !== null };
+    const abilities = { cuts: network !== null, diskFaults: diskFaults !== null };
     const kinds = kindsFor(sqlOnly, abilities, (fault) => inject(fault, injectors));
     const comparison = new Comparison(stage.stack.dataDir);
     const play = (round: Round<Stage>): Promise<RoundResult> =>
@@ -67,19 +67,9 @@ export async function runLocalChaos(
     const { rounds, passedRounds } = chaos.totals;
     // An interruption alone is no reason to keep the stack's data.
     const isClean = stage.signal.aborted ? passedRounds === rounds : complaints.length === 0;
-    stages.went(isClean ? 'well' : 'badly');
+    stages.record(isClean);
     return { ...chaos, complaints, skipped };
   } finally {
     await stages.end();
-  }
-}
-
-function checkPreloaded(stage: Stage): void {
-  const faults = stage.own?.diskFaults;
-  for (const { name, pid } of hostsOf(stage).running()) {
-    if (/^(mysql|sync)-/.test(name) && faults?.appliesTo(pid) === false)
-      throw new Problem(
-        `${name} has not loaded ${faults.library}. Set TMPDIR to a path without spaces or colons, on a file system without noexec.`,
-      );
   }
 }

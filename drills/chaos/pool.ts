@@ -1,7 +1,6 @@
-import { plainProgress } from '../../common/terminal/progress.ts';
 import { Connections, type FleetConnection } from '../fleet/connections.ts';
 import { checkCapacity, createFleetDatabase } from '../fleet/database.ts';
-import { CONCURRENCY, CONNECTIONS, TURN_MS } from '../fleet/fleet.ts';
+import { CONNECTIONS, forEachIndex, TURN_MS } from '../fleet/fleet.ts';
 import { onThisMachine } from '../fleet/local.ts';
 import { tableAt } from '../production/schema.ts';
 import type { Stage } from '../scenario.ts';
@@ -35,8 +34,7 @@ export class Pool implements AsyncDisposable {
     await using onError = new AsyncDisposableStack();
     const connections = onError.use(new Connections(await onThisMachine(stage.stack), account));
     const pool = new Pool(stage, connections);
-    const indexes = Array.from({ length: CONNECTIONS }, (_, index) => index);
-    await pool.#forEach(indexes, 'Opening idle connections', async (index) => {
+    await forEachIndex(stage, CONNECTIONS, 'Opening idle connections', async (index) => {
       const client = { index, connection: await connections.open() };
       await pool.#use(client, true);
       pool.#idle.push(client);
@@ -51,12 +49,14 @@ export class Pool implements AsyncDisposable {
     const timer = setInterval(() => turns.push(this.#takeTurn(isWriting)), TURN_MS);
     const result = await action().finally(() => clearInterval(timer));
     await Promise.all(turns);
-    await this.#forEach(this.#idle, 'Checking idle connections', (client) =>
-      this.#use(client, false).catch(async () => {
+    await forEachIndex(this.#stage, this.#idle.length, 'Checking idle connections', async (at) => {
+      const client = this.#idle[at];
+      if (client === undefined) return;
+      await this.#use(client, false).catch(async () => {
         await client.connection.reopen();
         await this.#use(client, true);
-      }),
-    );
+      });
+    });
     return result;
   }
 
@@ -86,23 +86,5 @@ export class Pool implements AsyncDisposable {
       this.#violations.push(`lost write: The connection ${name} did not find its row ${lastId}.`);
     if (isWriting)
       client.lastId = await connection.run('INSERT INTO entry (name) VALUES (?)', name);
-  }
-
-  async #forEach<T>(
-    all: readonly T[],
-    topic: string,
-    action: (one: T) => Promise<void>,
-  ): Promise<void> {
-    const progress = plainProgress(this.#stage.note);
-    const entries = all.entries();
-    const work = async (): Promise<void> => {
-      for (const [index, one] of entries) {
-        this.#stage.signal.throwIfAborted();
-        progress.busy(topic, `${index + 1} of ${all.length}`);
-        await action(one);
-      }
-    };
-    await Promise.all(Array.from({ length: CONCURRENCY }, work));
-    progress.done(topic, `${all.length} of ${all.length}`);
   }
 }

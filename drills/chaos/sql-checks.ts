@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Problem } from '../../common/errors/problem.ts';
 import { healthProblems } from '../../platform/status/health.ts';
 import type { Damage, Stage } from '../scenario.ts';
 import {
@@ -67,9 +66,7 @@ export class SqlChecks implements AsyncDisposable {
   /** Creates the clients' database and account on a new stack, and connects them. */
   static async start(stage: Stage, options: Options): Promise<SqlChecks> {
     const { stack, signal } = stage;
-    const { gateway: address } = await stack.status();
-    if (address === undefined)
-      throw new Problem('The SQL clients require the gateway. Set gateway.replicas to 2.');
+    const address = await stack.gateway();
     const login = { user: USER, password: randomUUID(), database: CHAOS_DATABASE };
     using root = await stack.root(await primaryOf(stack, signal));
     await root.query(`CREATE DATABASE ${CHAOS_DATABASE}`);
@@ -84,7 +81,6 @@ export class SqlChecks implements AsyncDisposable {
       seed: options.seed,
       now,
       signal,
-      profile: 'steady',
       isExtended: true,
     });
     // Each fault starts its own round.

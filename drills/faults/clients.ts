@@ -20,39 +20,33 @@ export const longTransaction =
   async (stage) => {
     const { stack, signal } = stage;
     const name = await primaryOf(stack, signal);
-    const sql = await stack.sql(name, USERS.service);
-    try {
-      await sql.query('START TRANSACTION');
-      const rows = Array.from({ length: LONG_ROWS }, () => [LONG_ADDRESS, '2037-01-01']);
-      await sql.query(`INSERT INTO ${DATABASE}.${TABLES.property} (address, sold_time) VALUES ?`, [
-        rows,
-      ]);
-      const ended = sql.query('SELECT SLEEP(120)').then(
-        () => false,
-        () => true,
+    using sql = await stack.sql(name, USERS.service);
+    await sql.query('START TRANSACTION');
+    const rows = Array.from({ length: LONG_ROWS }, () => [LONG_ADDRESS, '2037-01-01']);
+    await sql.query(`INSERT INTO ${DATABASE}.${TABLES.property} (address, sold_time) VALUES ?`, [
+      rows,
+    ]);
+    const ended = sql.query('SELECT SLEEP(120)').then(
+      () => false,
+      () => true,
+    );
+    const damage = await switchover(stage);
+    // Wait for the switchover to disconnect the session with the long transaction. When the
+    // session is forwarded by kubectl, the disconnect arrives after the operator has reported the
+    // switchover as complete.
+    const hasEnded = await Promise.race([ended, sleep(ENDED_MS, false, { signal, ref: false })]);
+    if (!hasEnded) {
+      throw new Error(
+        `The long transaction is still open, although ${name} is no longer the primary.`,
       );
-      const damage = await switchover(stage);
-      // Wait for the switchover to disconnect the session with the long transaction. When the
-      // session is forwarded by kubectl, the disconnect arrives after the operator has reported the
-      // switchover as complete.
-      const hasEnded = await Promise.race([ended, sleep(ENDED_MS, false, { signal, ref: false })]);
-      if (!hasEnded) {
-        throw new Error(
-          `The long transaction is still open, although ${name} is no longer the primary.`,
-        );
-      }
-      const rest = `(SELECT COUNT(*) FROM ${DATABASE}.${TABLES.property} WHERE address = '${LONG_ADDRESS}')`;
-      const left = await valueOn(stack, await primaryOf(stack, signal), rest);
-      if (left !== '0') {
-        throw new Error(
-          `The table contains ${left} rows of a transaction that was never committed.`,
-        );
-      }
-      const text = `A transaction with ${LONG_ROWS} rows was open on ${name}. It was rolled back completely.`;
-      return { ...damage, evidence: [...damage.evidence, text] };
-    } finally {
-      sql.destroy();
     }
+    const rest = `(SELECT COUNT(*) FROM ${DATABASE}.${TABLES.property} WHERE address = '${LONG_ADDRESS}')`;
+    const left = await valueOn(stack, await primaryOf(stack, signal), rest);
+    if (left !== '0') {
+      throw new Error(`The table contains ${left} rows of a transaction that was never committed.`);
+    }
+    const text = `A transaction with ${LONG_ROWS} rows was open on ${name}. It was rolled back completely.`;
+    return { ...damage, evidence: [...damage.evidence, text] };
   };
 
 const PAUSE_MS = 3000;

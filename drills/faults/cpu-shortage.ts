@@ -1,11 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../common/async/wait.ts';
 import { takeNotes } from '../api/history/record-requests.ts';
 import { slowed, startLoad, type LoadOptions } from '../api/load/load.ts';
 import { newMarker, removeRowsOf } from '../run.ts';
 import type { Fault, DrillContext, Written } from '../scenario.ts';
 import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
-import { EFFECT_MS } from '../stack/under-test.ts';
+import { epochOf } from './failovers.ts';
 import { inSteps } from './steps.ts';
 
 const DEFAULT_MINUTES = 10;
@@ -61,12 +60,6 @@ const servableLoad =
     stage.note(`The clients' pauses are multiplied by ${served} to suit the remaining CPU.`);
     return slowed(full, served);
   };
-
-const epochOf = ({ stack, signal }: DrillContext): Promise<number> =>
-  until(
-    { what: 'Reading the epoch', timeoutMs: EFFECT_MS, signal },
-    async () => (await stack.operator(signal))?.epoch ?? null,
-  );
 
 const shortage = <S extends DrillContext>(platform: CpuShortage<S>, kills: 0 | 1): Fault<S> =>
   inSteps(async (stage, steps) => {

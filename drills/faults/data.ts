@@ -2,33 +2,34 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
-import { until } from '../../common/async/wait.ts';
 import { count, parseGtidSet } from '../../common/gtid/set.ts';
 import { DATABASE, TABLES } from '../../common/names.ts';
 import { memberDirectory } from '../../common/servers/mysql/files.ts';
 import type { Fault, DrillContext, Stage } from '../scenario.ts';
 import { valueOn, withSql } from '../stack/table.ts';
-import { EFFECT_MS } from '../stack/under-test.ts';
+import { untilEffect } from '../stack/under-test.ts';
 import { gone, kill, suspendSupervisor } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
-import { named, primary, replica, replicaNames, restarted, type Victim } from './victims.ts';
+import { allNamed, primary, replica, replicaNames, restarted, type Victim } from './victims.ts';
 
 /* Faults in which members lose their data or diverge from the primary. */
 
 export const serverUuid = ({ stack }: DrillContext, name: string): Promise<string> =>
   valueOn(stack, name, '@@server_uuid');
 
-/** Waits until a member has been re-seeded, which gives it a new server UUID. */
-export async function reseeded(stage: DrillContext, name: string, before: string): Promise<string> {
-  const { signal } = stage;
-  return await until(
-    { what: `The re-seed of ${name}`, timeoutMs: EFFECT_MS, signal, everyMs: 250 },
-    async () => {
-      const now = await serverUuid(stage, name);
-      return now === before ? null : `${name} was re-seeded; its new server UUID is ${now}.`;
-    },
-  );
-}
+/** Waits until a re-seed or a rewind has given a member a new server UUID, and returns it. */
+export const nextUuid = (stage: DrillContext, name: string, before: string): Promise<string> =>
+  untilEffect(`A new server UUID of ${name}`, { signal: stage.signal, everyMs: 250 }, async () => {
+    const now = await serverUuid(stage, name);
+    return now !== before && now;
+  });
+
+export const reseeded = async (
+  stage: DrillContext,
+  name: string,
+  before: string,
+): Promise<string> =>
+  `${name} was re-seeded; its new server UUID is ${await nextUuid(stage, name, before)}.`;
 
 /** A replica is killed and its data deleted. */
 export const wiped: Fault = inSteps(async (stage, steps) => {
@@ -46,9 +47,7 @@ export const wiped: Fault = inSteps(async (stage, steps) => {
 export const replicasWiped = (thenKill: 'nobody' | 'the primary'): Fault =>
   inSteps(async (stage, steps) => {
     const source = await primary(stage);
-    const victims = await Promise.all(
-      (await replicaNames(stage)).map((name) => named(name)(stage)),
-    );
+    const victims = await allNamed(stage, await replicaNames(stage));
     const before = await Promise.all(victims.map(({ name }) => serverUuid(stage, name)));
     steps.saw(await purgeBinlogs(stage, source.name));
     await wipe(stage, victims, steps);
@@ -96,14 +95,12 @@ export const purgeBinlogs = ({ stack, signal }: DrillContext, name: string): Pro
   });
 
 async function copying({ stack, signal }: Stage, name: string): Promise<string> {
-  return await until(
-    { what: `A clone from ${name}`, timeoutMs: EFFECT_MS, signal, everyMs: 20 },
-    () =>
-      withSql(stack, name, async (sql) => {
-        const select = "SELECT ID FROM information_schema.processlist WHERE COMMAND = 'Clone'";
-        const [rows] = await sql.query<RowDataPacket[]>(select);
-        return rows.length === 0 ? null : `A clone from ${name} is in progress.`;
-      }),
+  return await untilEffect(`A clone from ${name}`, { signal, everyMs: 20 }, () =>
+    withSql(stack, name, async (sql) => {
+      const select = "SELECT ID FROM information_schema.processlist WHERE COMMAND = 'Clone'";
+      const [rows] = await sql.query<RowDataPacket[]>(select);
+      return rows.length === 0 ? null : `A clone from ${name} is in progress.`;
+    }),
   );
 }
 

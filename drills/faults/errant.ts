@@ -2,7 +2,6 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { until } from '../../common/async/wait.ts';
 import {
   count,
   EMPTY_GTID_SET,
@@ -18,8 +17,8 @@ import { argvOf, run } from '../../common/system/run.ts';
 import { findMysql } from '../../platform/local/programs/programs.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { primaryOf, valueOn, withSql } from '../stack/table.ts';
-import { EFFECT_MS } from '../stack/under-test.ts';
-import { serverUuid } from './data.ts';
+import { untilEffect } from '../stack/under-test.ts';
+import { nextUuid, serverUuid } from './data.ts';
 import { suspend, killPrimary } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { named, primary, primaryMoved, replicaNames, type Victim } from './victims.ts';
@@ -54,14 +53,7 @@ export const errant = (how: 'killed' | 'frozen'): Fault =>
   });
 
 async function rewound(stage: Stage, name: string, before: string): Promise<string> {
-  const wait = { signal: stage.signal, everyMs: 250 };
-  const uuid = await until(
-    { what: `The rewind of ${name}`, timeoutMs: EFFECT_MS, ...wait },
-    async () => {
-      const now = await serverUuid(stage, name);
-      return now === before ? null : now;
-    },
-  );
+  const uuid = await nextUuid(stage, name, before);
   if (isSameLineage(uuid, before)) return `${name} was rewound; its new server UUID is ${uuid}.`;
   throw new Error(`${name} was re-seeded, not rewound. The operator's events say why.`);
 }
@@ -85,7 +77,7 @@ async function hang(stage: Stage, victim: Victim, steps: Steps): Promise<void> {
 
 /** Waits until a commit on the session's member is waiting for a semisynchronous acknowledgment. */
 export const commitsBlocked = ({ signal }: Stage, sql: Connection): Promise<string> =>
-  until({ what: 'A blocked commit', timeoutMs: EFFECT_MS, signal, everyMs: 5 }, async () => {
+  untilEffect('A blocked commit', { signal, everyMs: 5 }, async () => {
     const status = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_source_wait_sessions'";
     const [[row]] = await sql.query<RowDataPacket[]>(status);
     return (

@@ -3,8 +3,7 @@ import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { until } from '../../common/async/wait.ts';
-import { count, parseGtidSet, subtract } from '../../common/gtid/set.ts';
+import { count, parseGtidSet, subtract, type GtidSet } from '../../common/gtid/set.ts';
 import { endpointsText, membersText } from '../../common/mysql/members.ts';
 import { DATABASE, FENCED_HOST, TABLES, USERS } from '../../common/names.ts';
 import { programPath } from '../../common/paths.ts';
@@ -13,7 +12,7 @@ import { membersFrom, pathsIn, syncProxiesFrom } from '../../platform/local/stac
 import { freePorts } from '../harness/ports.ts';
 import type { Fault, DrillContext, Stage } from '../scenario.ts';
 import { valueOn } from '../stack/table.ts';
-import { EFFECT_MS } from '../stack/under-test.ts';
+import { untilEffect } from '../stack/under-test.ts';
 import { kill, killPrimary, suspend, end } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { named, primary, primaryMoved, replicaNames, restarted, type Victim } from './victims.ts';
@@ -46,9 +45,8 @@ const operatorHit = (hit: (stage: Stage, operator: Victim, steps: Steps) => Prom
     const sessions = await Promise.all((await replicaNames(stage)).map((name) => stack.sql(name)));
     try {
       kill(victim, steps);
-      await until(
-        { what: 'Fencing of the first member', timeoutMs: EFFECT_MS, signal, everyMs: 1 },
-        () => anyFenced(sessions),
+      await untilEffect('Fencing of the first member', { signal, everyMs: 1 }, () =>
+        anyFenced(sessions),
       );
       steps.saw('The operator fenced the first member.');
       await hit(stage, operator, steps);
@@ -110,8 +108,9 @@ export const twoOperators: Fault = inSteps(async (stage, steps) => {
 });
 
 export const epochOf = (stage: DrillContext): Promise<number> =>
-  until(
-    { what: 'Reading the epoch', timeoutMs: EFFECT_MS, signal: stage.signal },
+  untilEffect(
+    'Reading the epoch',
+    stage,
     async () => (await stage.stack.operator(stage.signal))?.epoch ?? null,
   );
 
@@ -147,8 +146,9 @@ async function startOperator({ stack, signal }: Stage): Promise<ChildProcess> {
   });
   closeSync(log);
   try {
-    await until(
-      { what: 'A response from the second operator', timeoutMs: EFFECT_MS, signal },
+    await untilEffect(
+      'A response from the second operator',
+      { signal },
       async () => (await fetch(`http://127.0.0.1:${port}/status`, { signal })).ok,
     );
     return child;
@@ -164,33 +164,60 @@ export async function stopApplying(
   names: readonly string[],
   steps: Steps,
 ): Promise<Disposable> {
-  const sessions = await Promise.all(names.map((name) => stack.sql(name)));
+  using locks = new DisposableStack();
   steps.did(
     `${names.join(' and ')} stopped applying transactions because the drill locked their table.`,
   );
-  for (const sql of sessions) await sql.query(`LOCK TABLES ${DATABASE}.${TABLES.property} READ`);
-  return {
-    [Symbol.dispose]: () => {
-      for (const sql of sessions) sql.destroy();
-    },
-  };
+  for (const name of names)
+    await locks.use(await stack.sql(name)).query(`LOCK TABLES ${DATABASE}.${TABLES.property} READ`);
+  return locks.move();
 }
 
 /**
- * Kills the primary while both replicas have a large backlog of received, unapplied transactions.
+ * Lets both replicas receive transactions for `forMs` without applying them. Their appliers stay
+ * blocked until the result is disposed.
+ * @throws Error if a replica has no backlog then
  */
+export async function buildRelayBacklogs(
+  stage: Stage,
+  forMs: number,
+  steps: Steps,
+): Promise<Disposable> {
+  const names = await replicaNames(stage);
+  const { name: source } = await primary(stage);
+  using locks = new DisposableStack();
+  locks.use(await stopApplying(stage, names, steps));
+  await sleep(forMs, undefined, { signal: stage.signal });
+  const missing = await Promise.all(names.map((name) => backlogOf(stage, name, source)));
+  steps.saw(`${names.join(' and ')} have not applied ${missing.join(' and ')} transactions.`);
+  return locks.move();
+}
+
+/** Kills the primary while both replicas have a large backlog of received, unapplied transactions. */
 export const replicasBehind = (forMs: number): Fault =>
-  inSteps(async (stage, steps) => {
-    const { signal } = stage;
-    const names = await replicaNames(stage);
-    const victim = await primary(stage);
-    const epoch = await epochOf(stage);
+  ofPrimary(async (stage, steps, victim) => {
     {
-      using _locks = await stopApplying(stage, names, steps);
-      await sleep(forMs, undefined, { signal });
-      steps.saw(await backlogsOf(stage, names, victim.name));
+      using _locks = await buildRelayBacklogs(stage, forMs, steps);
     }
     kill(victim, steps);
+  });
+
+/**
+ * Builds a fault that ends the primary's process, and waits for a promotion and for the restart.
+ * @param act `promoted` waits for the promotion earlier, while `act` still holds another fault
+ */
+export const ofPrimary = (
+  act: (
+    stage: Stage,
+    steps: Steps,
+    victim: Victim,
+    promoted: () => Promise<string>,
+  ) => Promise<void>,
+): Fault =>
+  inSteps(async (stage, steps) => {
+    const victim = await primary(stage);
+    const epoch = await epochOf(stage);
+    await act(stage, steps, victim, () => promotedAfter(stage, epoch));
     steps.saw(await promotedAfter(stage, epoch));
     steps.saw(await restarted(stage, victim));
   });
@@ -200,27 +227,10 @@ export const replicasBehind = (forMs: number): Fault =>
  * everything.
  */
 export function promotedAfter({ stack, signal }: Stage, epoch: number): Promise<string> {
-  return until(
-    { what: `A promotion to an epoch after ${epoch}`, timeoutMs: EFFECT_MS, signal },
-    async () => {
-      const operator = await stack.operator();
-      const { primary: name = null, epoch: now = null } = operator ?? {};
-      return name === null || (now ?? 0) <= epoch ? null : `${name} is the primary, epoch ${now}.`;
-    },
-  );
-}
-
-/**
- * Describes the backlogs of the named replicas.
- * @throws Error if a replica has no backlog
- */
-export async function backlogsOf(
-  stage: Stage,
-  names: readonly string[],
-  source: string,
-): Promise<string> {
-  const missing = await Promise.all(names.map((name) => backlogOf(stage, name, source)));
-  return `${names.join(' and ')} have not applied ${missing.join(' and ')} transactions.`;
+  return untilEffect(`A promotion to an epoch after ${epoch}`, { signal }, async () => {
+    const { primary: name = null, epoch: now = null } = (await stack.operator()) ?? {};
+    return name === null || (now ?? 0) <= epoch ? null : `${name} is the primary, epoch ${now}.`;
+  });
 }
 
 /**
@@ -228,12 +238,9 @@ export async function backlogsOf(
  * @throws Error if there are none
  */
 export async function backlogOf({ stack }: Stage, name: string, source: string): Promise<number> {
-  const [all, applied] = await Promise.all(
-    [source, name].map(async (member) =>
-      parseGtidSet(await valueOn(stack, member, '@@global.gtid_executed')),
-    ),
-  );
-  const missing = all === undefined || applied === undefined ? 0 : count(subtract(all, applied));
+  const executed = async (member: string): Promise<GtidSet> =>
+    parseGtidSet(await valueOn(stack, member, '@@global.gtid_executed'));
+  const missing = count(subtract(...(await Promise.all([executed(source), executed(name)]))));
   if (missing === 0)
     throw new Error(`The fault had no effect: ${name} has no replication lag behind ${source}.`);
   return missing;

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
-import { signalGroup } from '../../common/system/processes.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { withSql } from '../stack/table.ts';
 import { backlogOf } from './failovers.ts';
+import { suspend } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { primary, primaryMoved, replica } from './victims.ts';
 
@@ -46,20 +46,14 @@ export const frozenWithBacklog = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
     const victim = await primary(stage);
     const lagging = await replica(stage);
-    try {
-      {
-        await using _paused = await buildBacklog(
-          stage,
-          { replica: lagging.name, source: victim.name, forMs },
-          steps,
-        );
-        steps.did(`${victim.name} was frozen, and the operator resumed.`);
-        signalGroup(victim.pid, 'SIGSTOP');
-      }
-      steps.saw(await primaryMoved(stage, victim));
-      await sleep(STAYS_FROZEN_MS, undefined, { signal: stage.signal });
-      steps.did(`${victim.name} was resumed (SIGCONT).`);
-    } finally {
-      signalGroup(victim.pid, 'SIGCONT');
+    using frozen = new DisposableStack();
+    {
+      const backlog = { replica: lagging.name, source: victim.name, forMs };
+      await using _paused = await buildBacklog(stage, backlog, steps);
+      steps.did(`${victim.name} was frozen, and the operator resumed.`);
+      frozen.use(suspend(victim));
     }
+    steps.saw(await primaryMoved(stage, victim));
+    await sleep(STAYS_FROZEN_MS, undefined, { signal: stage.signal });
+    steps.did(`${victim.name} was resumed (SIGCONT).`);
   });

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ownPortsOf } from '../../platform/local/links/connections.ts';
 import type { Side } from '../../platform/local/links/link.ts';
 import type { LinkHandle, Traveller } from '../../platform/local/links/links.ts';
@@ -10,10 +9,19 @@ import { proxiesOf } from './sync-proxies.ts';
 import { primary, primaryStayed, replica, type Proof } from './victims.ts';
 
 /** Returns the network links from a process to the servers whose names start with `to`. */
-function linksBetween({ own }: Stage, from: Traveller, to: string): readonly LinkHandle[] {
+export function linksBetween({ own }: Stage, from: Traveller, to: string): readonly LinkHandle[] {
   const links = own?.links?.between(from, to) ?? [];
   if (links.length === 0) throw new Error(`The stack has no link from ${from} to ${to}.`);
   return links;
+}
+
+/** Applies a fault to network links until the result is disposed. */
+export function impair(
+  links: readonly LinkHandle[],
+  fault: (link: LinkHandle) => void,
+): Disposable {
+  for (const link of links) fault(link);
+  return { [Symbol.dispose]: () => links.forEach((link) => link.mend()) };
 }
 
 /** Describes a network partition. */
@@ -53,17 +61,13 @@ export const cutOff = (
         `${from} has no connection to ${names.join(' or ')}, so a partition would have no effect.`,
       );
     }
-    try {
-      steps.did(
-        `${from} and ${names.join(', ')} were partitioned (${held} connections, ${WAYS[way]}).`,
-      );
-      for (const link of links) link.cut(way);
-      for (const proof of meanwhile) steps.saw(await proof(stage, victim));
-      await steps.lasted(forMs);
-      steps.did('The network partition was removed.');
-    } finally {
-      for (const link of links) link.mend();
-    }
+    steps.did(
+      `${from} and ${names.join(', ')} were partitioned (${held} connections, ${WAYS[way]}).`,
+    );
+    using _partition = impair(links, (link) => link.cut(way));
+    for (const proof of meanwhile) steps.saw(await proof(stage, victim));
+    await steps.lasted(forMs);
+    steps.did('The network partition was removed.');
   });
 
 /** Partitions one of the two Koa processes from all Redis and Sentinel servers. */
@@ -83,38 +87,28 @@ export const replicaCutOff = (forMs: number): Fault =>
     const victim = await replica(stage);
     const links = linksBetween(stage, 'replicas', source.name);
     const clients = [victim, ...(await proxiesOf(stage, [victim.name]))];
-    const cut = (): void => {
+    const cut = (): Disposable => {
       const ports = clients.flatMap(({ pid }) => ownPortsOf(pid));
-      for (const link of links) link.cut('both', ports);
+      return impair(links, (link) => link.cut('both', ports));
     };
-    const again = setInterval(cut, CUT_AGAIN_MS);
-    try {
-      steps.did(`${victim.name} and ${source.name} were partitioned from each other.`);
-      cut();
-      steps.saw(await primaryStayed(stage, source));
-      steps.saw(
-        `${victim.name} is missing ${await backlogOf(stage, victim.name, source.name)} transactions.`,
-      );
-      await steps.lasted(forMs);
-      steps.did('The network partition was removed.');
-    } finally {
-      clearInterval(again);
-      for (const link of links) link.mend();
-    }
+    steps.did(`${victim.name} and ${source.name} were partitioned from each other.`);
+    using _partition = cut();
+    using _again = setInterval(cut, CUT_AGAIN_MS);
+    steps.saw(await primaryStayed(stage, source));
+    const missing = await backlogOf(stage, victim.name, source.name);
+    steps.saw(`${victim.name} is missing ${missing} transactions.`);
+    await steps.lasted(forMs);
+    steps.did('The network partition was removed.');
   });
 
 /** The network between the members is slow and loses packets. */
-export const slowNetwork = (weather: LinkConditions, forMs: number): Fault =>
+export const slowNetwork = (conditions: LinkConditions, forMs: number): Fault =>
   inSteps(async (stage, steps) => {
     const links = linksBetween(stage, 'replicas', 'mysql');
-    try {
-      steps.did(
-        `Added ${weather.delayMs} ms of latency and ${weather.lost * 100}% packet loss between the members.`,
-      );
-      for (const link of links) link.expose(weather);
-      await sleep(forMs, undefined, { signal: stage.signal });
-      steps.did('The latency and packet loss were removed.');
-    } finally {
-      for (const link of links) link.mend();
-    }
+    steps.did(
+      `Added ${conditions.delayMs} ms of latency and ${conditions.lost * 100}% packet loss between the members.`,
+    );
+    using _slow = impair(links, (link) => link.expose(conditions));
+    await steps.lasted(forMs);
+    steps.did('The latency and packet loss were removed.');
   });

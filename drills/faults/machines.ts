@@ -2,10 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isAlive } from '../../common/system/processes.ts';
 import type { Disks } from '../harness/disks.ts';
 import type { Fault, Stage } from '../scenario.ts';
-import type { Clocks } from '../stack/clocks.ts';
 import { valueOn } from '../stack/table.ts';
 import { killPrimary } from './processes.ts';
-import { inSteps } from './steps.ts';
+import { inSteps, type Steps } from './steps.ts';
 import { primary, primaryMoved, primaryStayed, replica } from './victims.ts';
 
 /* Disk and clock faults. In these drills, each member has its own disk or clock. */
@@ -14,12 +13,6 @@ export function disksOf({ own }: Stage): Disks {
   if (own === null || own.disks === null)
     throw new Error('This drill requires a separate disk for each member. Omit --here.');
   return own.disks;
-}
-
-function clocksOf({ own }: Stage): Clocks {
-  if (own === null || own.clocks === null)
-    throw new Error('This drill requires a separate clock for each member. Omit --here.');
-  return own.clocks;
 }
 
 /**
@@ -70,43 +63,46 @@ const BEFORE_KILL_MS = 5000;
 /** Sets the primary's clock an hour ahead, and later resets it. */
 export const clockAhead = (forMs: number): Fault =>
   inSteps(async (stage, steps) => {
-    const clocks = clocksOf(stage);
     const victim = await primary(stage);
-    try {
-      steps.did(`The clock of ${victim.name} is an hour ahead.`);
-      clocks.set(victim.name, HOUR_S);
-      await checkClock(stage, victim.name, HOUR_S);
+    await withShiftedClock(stage, steps, [victim.name, 'ahead'], async () => {
       steps.saw(await primaryStayed(stage, victim));
       await steps.lasted(forMs);
-      steps.did('The clock was reset to the correct time.');
-    } finally {
-      clocks.set(victim.name, 0);
-    }
+    });
   });
 
 /** A replica's clock is an hour behind when the primary is killed. */
 export const clockBehind: Fault = inSteps(async (stage, steps) => {
-  const clocks = clocksOf(stage);
-  const { name } = await replica(stage);
   const victim = await primary(stage);
-  try {
-    steps.did(`The clock of ${name} is an hour behind.`);
-    clocks.set(name, -HOUR_S);
-    await checkClock(stage, name, -HOUR_S);
+  await withShiftedClock(stage, steps, [(await replica(stage)).name, 'behind'], async () => {
     await sleep(BEFORE_KILL_MS, undefined, { signal: stage.signal });
     await killPrimary(stage, victim, steps);
-    steps.did('The clock was reset to the correct time.');
-  } finally {
-    clocks.set(name, 0);
-  }
+  });
 });
 
 /**
- * Checks that a member's clock is `seconds` ahead of this process's clock.
- * @throws Error if the actual offset differs by more than ten seconds
+ * Shifts a member's clock by an hour while `meanwhile` runs.
+ * @throws Error if the member's actual offset differs by more than ten seconds
  */
-async function checkClock({ stack }: Stage, name: string, seconds: number): Promise<void> {
-  const ahead = Number(await valueOn(stack, name, 'UNIX_TIMESTAMP()')) - Date.now() / 1000;
-  if (Math.abs(ahead - seconds) <= 10) return;
-  throw new Error(`The clock of ${name} is ${Math.round(ahead)} s ahead instead of ${seconds} s.`);
+async function withShiftedClock(
+  { own, stack }: Stage,
+  steps: Steps,
+  [name, way]: readonly [member: string, way: 'ahead' | 'behind'],
+  meanwhile: () => Promise<void>,
+): Promise<void> {
+  if (own === null || own.clocks === null)
+    throw new Error('This drill requires a separate clock for each member. Omit --here.');
+  const seconds = way === 'ahead' ? HOUR_S : -HOUR_S;
+  try {
+    steps.did(`The clock of ${name} is an hour ${way}.`);
+    own.clocks.set(name, seconds);
+    const ahead = Number(await valueOn(stack, name, 'UNIX_TIMESTAMP()')) - Date.now() / 1000;
+    if (Math.abs(ahead - seconds) > 10)
+      throw new Error(
+        `The clock of ${name} is ${Math.round(ahead)} s ahead instead of ${seconds} s.`,
+      );
+    await meanwhile();
+    steps.did('The clock was reset to the correct time.');
+  } finally {
+    own.clocks.set(name, 0);
+  }
 }

@@ -33,18 +33,14 @@ export async function whileProbing<T>(
     const wait = { what: `A response from ${url}`, timeoutMs: FIRST_RESPONSE_MS, everyMs: 5 };
     return until(wait, () => responses.length > count || null);
   };
-  const timer = setInterval(probe, EVERY_MS);
-  try {
-    await nextResponse();
-    const result = await action();
-    await sleep(AFTERWARD_MS);
-    await nextResponse();
-    const outageMs = responses.reduce(
-      (longest, ms, index) => Math.max(longest, ms - (responses[index - 1] ?? ms)),
-      0,
-    );
-    return { result, outageMs };
-  } finally {
-    clearInterval(timer);
-  }
+  using _probing = setInterval(probe, EVERY_MS);
+  await nextResponse();
+  const result = await action();
+  await sleep(AFTERWARD_MS);
+  await nextResponse();
+  const outageMs = responses.reduce(
+    (longest, ms, index) => Math.max(longest, ms - (responses[index - 1] ?? ms)),
+    0,
+  );
+  return { result, outageMs };
 }

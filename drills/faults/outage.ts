@@ -1,13 +1,12 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../common/async/wait.ts';
 import { identify, signalGroup, signalProcess } from '../../common/system/processes.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
-import { EFFECT_MS } from '../stack/under-test.ts';
+import { untilEffect } from '../stack/under-test.ts';
 import { gone, kill } from './processes.ts';
 import { inSteps } from './steps.ts';
-import { named, type Victim } from './victims.ts';
+import { allNamed, type Victim } from './victims.ts';
 
 /** Kills all processes at once, including the supervisor, and then starts the stack again. */
 export const everything: Fault = inSteps(async ({ stack, own, signal }, steps) => {
@@ -30,7 +29,7 @@ export const oneByOne: Fault = inSteps(async (stage, steps) => {
   const { stack, signal } = stage;
   const last = await primaryOf(stack, signal);
   const names = [...stack.memberNames.filter((name) => name !== last), last];
-  const victims = await Promise.all(names.map((name) => named(name)(stage)));
+  const victims = await allNamed(stage, names);
   for (const victim of victims) kill(victim, steps);
   const held: Victim[] = [];
   try {
@@ -54,8 +53,9 @@ export const oneByOne: Fault = inSteps(async (stage, steps) => {
  * @throws Error if the member is already listening
  */
 export async function heldBack({ stack, signal }: Stage, old: Victim): Promise<Victim> {
-  const { pid, port } = await until(
-    { what: `The restart of ${old.name}`, timeoutMs: EFFECT_MS, signal, everyMs: 5 },
+  const { pid, port } = await untilEffect(
+    `The restart of ${old.name}`,
+    { signal, everyMs: 5 },
     async () => {
       const found = await stack.process(old.name);
       return found?.pid === old.pid ? null : found;

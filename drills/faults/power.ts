@@ -1,12 +1,10 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { until } from '../../common/async/wait.ts';
 import { count, parseGtidSet, subtract, union, type GtidSet } from '../../common/gtid/set.ts';
 import { DATABASE } from '../../common/names.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { valueOn, withSql } from '../stack/table.ts';
-import { EFFECT_MS } from '../stack/under-test.ts';
-import { backlogsOf, stopApplying } from './failovers.ts';
+import { untilEffect } from '../stack/under-test.ts';
+import { buildRelayBacklogs, stopApplying } from './failovers.ts';
 import { buildBacklog } from './lag.ts';
 import { disksOf } from './machines.ts';
 import { heldBack } from './outage.ts';
@@ -72,11 +70,8 @@ const ONLY_RECEIVE_MS = 3000;
 
 async function cutPowerWithBacklogs(stage: Stage, steps: Steps): Promise<void> {
   const processes = await processesOf(stage);
-  const names = processes.replicas.map(({ name }) => name);
-  if (processes.proxies.length > 0) steps.saw(await untilProxied(stage, names));
-  using _locks = await stopApplying(stage, names, steps);
-  await sleep(ONLY_RECEIVE_MS, undefined, { signal: stage.signal });
-  steps.saw(await backlogsOf(stage, names, processes.old.name));
+  steps.saw(await untilProxied(stage, await replicaNames(stage)));
+  using _locks = await buildRelayBacklogs(stage, ONLY_RECEIVE_MS, steps);
   await cutPower(stage, processes, steps);
 }
 
@@ -96,8 +91,9 @@ export const powerCutRotating: Fault = inSteps(async (stage, steps) => {
     const enough = (await logNumber()) + ROTATIONS;
     steps.did(`${name} rotates its relay log after every 4 KiB.`);
     await withSql(stack, name, (sql) => sql.query('SET GLOBAL max_relay_log_size = 4096'));
-    await until(
-      { what: `Relay log rotation on ${name}`, timeoutMs: EFFECT_MS, signal },
+    await untilEffect(
+      `Relay log rotation on ${name}`,
+      { signal },
       async () => (await logNumber()) >= enough,
     );
   }
@@ -131,18 +127,13 @@ export const powerCutOf = (choose: Choose, proofs: readonly Proof[]): Fault =>
 export const powerCutPrimaryLast: Fault = inSteps(async (stage, steps) => {
   const { old, replicas } = await processesOf(stage);
   const names = replicas.map(({ name }) => name);
-  using _locks = await stopApplying(stage, names, steps);
-  await sleep(ONLY_RECEIVE_MS, undefined, { signal: stage.signal });
-  steps.saw(await backlogsOf(stage, names, old.name));
+  using _locks = await buildRelayBacklogs(stage, ONLY_RECEIVE_MS, steps);
   await powerCycle(stage, [...replicas, old], steps);
   using _held = suspend(await heldBack(stage, old));
-  const refusal = await until(
-    { what: 'The refusal of a failover', timeoutMs: EFFECT_MS, signal: stage.signal },
-    async () => {
-      const { reason = '', remedy = '' } = (await stage.stack.operator())?.decision ?? {};
-      return reason.includes(`${names.join(' and ')} restarted`) ? `${reason}. ${remedy}` : null;
-    },
-  );
+  const refusal = await untilEffect('The refusal of a failover', stage, async () => {
+    const { reason = '', remedy = '' } = (await stage.stack.operator())?.decision ?? {};
+    return reason.includes(`${names.join(' and ')} restarted`) ? `${reason}. ${remedy}` : null;
+  });
   steps.saw(`The status says: ${refusal}`);
   const { members = [] } = (await stage.stack.operator()) ?? {};
   for (const { name, unappliedCount } of members.filter((one) => one.name !== old.name))
@@ -210,7 +201,7 @@ async function beginCatchUp(
   const backlog = subtract(await has(old.name), await has(name));
   const locks = await stopApplying(stage, [name], steps);
   steps.did(`The operator was resumed, with a backlog of ${count(backlog)} transactions.`);
-  return { ...locks, name, backlog };
+  return Object.assign(locks, { name, backlog });
 }
 
 /**
@@ -225,20 +216,17 @@ function untilReceived(
   isTime: (share: number, reception: Reception) => boolean,
 ): Promise<number> {
   return withSql(stack, name, (sql) =>
-    until(
-      { what: `The catch-up of ${name}`, timeoutMs: EFFECT_MS, signal, everyMs: 1 },
-      async () => {
-        const reception = await receptionOf(sql);
-        const share = 1 - count(subtract(backlog, reception.has)) / count(backlog);
-        if (!isTime(share, reception)) return null;
-        steps.saw(
-          `${name} has received ${Math.floor(share * 100)} % of its backlog, with ` +
-            `sync_relay_log = ${reception.syncRelayLog} and acknowledgments ` +
-            `${reception.acknowledges ? 'on' : 'off'}.`,
-        );
-        return share;
-      },
-    ),
+    untilEffect(`The catch-up of ${name}`, { signal, everyMs: 1 }, async () => {
+      const reception = await receptionOf(sql);
+      const share = 1 - count(subtract(backlog, reception.has)) / count(backlog);
+      if (!isTime(share, reception)) return null;
+      steps.saw(
+        `${name} has received ${Math.floor(share * 100)} % of its backlog, with ` +
+          `sync_relay_log = ${reception.syncRelayLog} and acknowledgments ` +
+          `${reception.acknowledges ? 'on' : 'off'}.`,
+      );
+      return share;
+    }),
   );
 }
 
@@ -285,8 +273,9 @@ export const powerCutAfterCatchUp: Fault = inSteps(async (stage, steps) => {
     using _frozen = suspend(other);
     await frozen(other, signal);
     const enough = (await committed()) + SOLE_ACKNOWLEDGMENTS;
-    await until(
-      { what: `Acknowledgments by ${lagging.name}`, timeoutMs: EFFECT_MS, signal },
+    await untilEffect(
+      `Acknowledgments by ${lagging.name}`,
+      { signal },
       async () => (await committed()) >= enough,
     );
     steps.saw(`${lagging.name} alone acknowledged ${SOLE_ACKNOWLEDGMENTS} commits or more.`);

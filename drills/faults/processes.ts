@@ -1,5 +1,3 @@
-import { until } from '../../common/async/wait.ts';
-import { programPath } from '../../common/paths.ts';
 import {
   groupMembers,
   isAlive,
@@ -7,13 +5,12 @@ import {
   stateOf,
   signalProcess,
 } from '../../common/system/processes.ts';
-import { run } from '../../common/system/run.ts';
 import { clientPortsOf } from '../../platform/local/links/connections.ts';
 import type { Fault, Stage } from '../scenario.ts';
-import { EFFECT_MS } from '../stack/under-test.ts';
+import { untilEffect } from '../stack/under-test.ts';
 import { inSteps, type Steps } from './steps.ts';
 import {
-  named,
+  allNamed,
   primary,
   primaryMoved,
   restarted,
@@ -50,8 +47,9 @@ export function suspendSupervisor(pid: number): Disposable {
 }
 
 export async function gone(victim: Victim, signal: AbortSignal): Promise<void> {
-  await until(
-    { what: `The exit of ${titleOf(victim)}`, timeoutMs: EFFECT_MS, signal, everyMs: 5 },
+  await untilEffect(
+    `The exit of ${titleOf(victim)}`,
+    { signal, everyMs: 5 },
     () => !isAlive(victim),
   );
 }
@@ -81,7 +79,7 @@ export const end = (
 /** Kills several processes at once, and waits for their restarts. */
 export const killAll = (...names: readonly string[]): Fault =>
   inSteps(async (stage, steps) => {
-    const victims = await Promise.all(names.map((name) => named(name)(stage)));
+    const victims = await allNamed(stage, names);
     for (const victim of victims) kill(victim, steps);
     for (const victim of victims) steps.saw(await restarted(stage, victim));
   });
@@ -100,29 +98,23 @@ export const freeze = (choose: Choose, { forMs = 0, meanwhile = [] }: Freeze): F
     const ports = clientPortsOf(victim.pid);
     const fromMs = stage.now();
     let goneMs: number | undefined;
-    const watching = setInterval(() => {
+    using _watching = setInterval(() => {
       if (!isAlive(victim)) goneMs ??= stage.now();
     }, 20);
-    try {
-      steps.did(`${titleOf(victim)} was frozen.`);
-      signalGroup(victim.pid, 'SIGSTOP');
-      await frozen(victim, stage.signal);
-      for (const proof of meanwhile) steps.saw(await proof(stage, victim));
-      await steps.lasted(forMs);
-      if (isAlive(victim)) steps.did('The process was resumed (SIGCONT).');
-      else steps.saw('The supervisor terminated the frozen process.');
-    } finally {
-      clearInterval(watching);
-      signalGroup(victim.pid, 'SIGCONT');
-    }
+    steps.did(`${titleOf(victim)} was frozen.`);
+    using _frozen = suspend(victim);
+    await frozen(victim, stage.signal);
+    for (const proof of meanwhile) steps.saw(await proof(stage, victim));
+    await steps.lasted(forMs);
+    if (isAlive(victim)) steps.did('The process was resumed (SIGCONT).');
+    else steps.saw('The supervisor terminated the frozen process.');
     return { fromMs, untilMs: goneMs ?? stage.now(), ports };
   });
 
 /** Waits until SIGSTOP has stopped the whole process group, which takes time on a busy machine. */
 export async function frozen(victim: Victim, signal: AbortSignal): Promise<void> {
-  await until(
-    { what: `The freeze of ${titleOf(victim)}`, timeoutMs: EFFECT_MS, signal, everyMs: 5 },
-    () => groupMembers(victim.pid).every(({ pid }) => stateOf(pid) !== 'runs'),
+  await untilEffect(`The freeze of ${titleOf(victim)}`, { signal, everyMs: 5 }, () =>
+    groupMembers(victim.pid).every(({ pid }) => stateOf(pid) !== 'runs'),
   );
 }
 
@@ -132,14 +124,12 @@ export const switchoverWith = (...flags: readonly string[]): Fault =>
     const old = await primary(stage);
     const args = ['switchover', ...flags];
     steps.did(`Running npx holdfast ${args.join(' ')}; the current primary is ${old.name}.`);
-    const main = programPath('cli/main.ts');
-    const argv = [process.execPath, main, ...args, '--data', stage.stack.dataDir];
-    const [moved, { stdout }] = await Promise.all([
+    const [moved, stdout] = await Promise.all([
       primaryMoved(stage, old),
-      run(argv, { signal: stage.signal }),
+      stage.stack.holdfast(args, stage.signal),
     ]);
     steps.saw(moved);
-    steps.saw(`Command output: ${stdout.trim()}`);
+    steps.saw(`Command output: ${stdout}`);
   });
 
 export const switchover: Fault = switchoverWith();

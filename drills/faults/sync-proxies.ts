@@ -1,25 +1,14 @@
-import { until } from '../../common/async/wait.ts';
-import { identify } from '../../common/system/processes.ts';
 import { syncProxyName } from '../../platform/local/stack/layout.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { valueOn } from '../stack/table.ts';
-import { EFFECT_MS } from '../stack/under-test.ts';
+import { untilEffect } from '../stack/under-test.ts';
 import { epochOf } from './failovers.ts';
 import { kill, suspend } from './processes.ts';
 import { inSteps } from './steps.ts';
-import { named, replicaNames, restarted, type Victim } from './victims.ts';
+import { allNamed, replicaNames, restarted, type Victim } from './victims.ts';
 
-/** The running sync proxies of the members. A stack of release 0.4.0 or earlier has none. */
-export async function proxiesOf(
-  { stack }: Pick<Stage, 'stack'>,
-  members: readonly string[],
-): Promise<readonly Victim[]> {
-  const names = new Set(members.map(syncProxyName));
-  return (await stack.status()).processes.flatMap(({ name, pid }) => {
-    const identity = pid !== null && names.has(name) ? identify(pid) : undefined;
-    return identity === undefined ? [] : [{ ...identity, name }];
-  });
-}
+export const proxiesOf = (stage: Stage, members: readonly string[]): Promise<readonly Victim[]> =>
+  allNamed(stage, members.map(syncProxyName));
 
 /** The operator sets `sync_relay_log = 0` only on a replica that connects through its proxy. */
 const IS_PROXIED = `(SELECT @@global.sync_relay_log = 0 AND SERVICE_STATE = 'ON'
@@ -29,7 +18,7 @@ const IS_PROXIED = `(SELECT @@global.sync_relay_log = 0 AND SERVICE_STATE = 'ON'
 export function untilProxied({ stack, signal }: Stage, names: readonly string[]): Promise<string> {
   const who = names.join(' and ');
   const what = `Replication through the sync proxies of ${who}`;
-  return until({ what, timeoutMs: EFFECT_MS, signal, everyMs: 200 }, async () => {
+  return untilEffect(what, { signal, everyMs: 200 }, async () => {
     const values = await Promise.all(names.map((name) => valueOn(stack, name, IS_PROXIED)));
     return values.every((value) => value === '1') && `${who} replicate through their sync proxies.`;
   });
@@ -42,7 +31,7 @@ export const syncProxiesFail = (how: 'killed' | 'frozen'): Fault =>
     const epoch = await epochOf(stage);
     await untilProxied(stage, names);
     for (const members of [names.slice(0, 1), names]) {
-      const victims = await Promise.all(members.map((name) => named(syncProxyName(name))(stage)));
+      const victims = await proxiesOf(stage, members);
       using freezes = new DisposableStack();
       for (const victim of victims) {
         if (how === 'killed') {

@@ -1,9 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../common/async/wait.ts';
 import { identify, type Identity } from '../../common/system/processes.ts';
 import type { Stage } from '../scenario.ts';
 import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
-import { EFFECT_MS } from '../stack/under-test.ts';
+import { untilEffect } from '../stack/under-test.ts';
 
 /** The target process of a fault. It is the leader of its process group. */
 export interface Victim extends Identity {
@@ -22,6 +21,9 @@ export const named =
     }
     return { ...identity, name };
   };
+
+export const allNamed = (stage: Stage, names: readonly string[]): Promise<readonly Victim[]> =>
+  Promise.all(names.map((name) => named(name)(stage)));
 
 export const primary: Choose = async (stage) =>
   await named(await primaryOf(stage.stack, stage.signal))(stage);
@@ -57,7 +59,7 @@ export type Proof = (stage: Stage, victim: Victim) => Promise<string>;
 
 /** Waits until the supervisor has restarted the process. */
 export const restarted: Proof = async ({ stack, signal }, { name, pid, born }) =>
-  await until({ what: `The restart of ${name}`, timeoutMs: EFFECT_MS, signal }, async () => {
+  await untilEffect(`The restart of ${name}`, { signal }, async () => {
     const found = await stack.process(name);
     const now = found?.state === 'running' ? identify(found.pid) : undefined;
     const isNew = now !== undefined && (now.pid !== pid || now.born !== born);
@@ -80,12 +82,8 @@ export const primaryStayed: Proof = async ({ stack, signal }, { name }) => {
   return `${name} is still the primary.`;
 };
 
-export const redisMasterMoved: Proof = async (stage, { name }) => {
-  return await until(
-    { what: `A Redis failover from ${name}`, timeoutMs: EFFECT_MS, signal: stage.signal },
-    async () => {
-      const other = (await mastersOf(stage)).find((one) => one !== name);
-      return other === undefined ? null : `${other} is the Redis master.`;
-    },
-  );
-};
+export const redisMasterMoved: Proof = (stage, { name }) =>
+  untilEffect(`A Redis failover from ${name}`, stage, async () => {
+    const other = (await mastersOf(stage)).find((one) => one !== name);
+    return other === undefined ? null : `${other} is the Redis master.`;
+  });

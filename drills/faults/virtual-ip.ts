@@ -1,11 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../common/async/wait.ts';
 import { signalGroup, signalProcess } from '../../common/system/processes.ts';
 import { portsFrom } from '../../platform/local/stack/layout.ts';
 import { setCut } from '../../platform/local/virtual-ip/cut.ts';
 import { agentStatus } from '../../platform/local/virtual-ip/status.ts';
 import type { Fault, Stage, Written } from '../scenario.ts';
-import { EFFECT_MS } from '../stack/under-test.ts';
+import { untilEffect } from '../stack/under-test.ts';
 import { saturateCpus } from './cpu.ts';
 import { whileProbing } from './outage-probe.ts';
 import { kill } from './processes.ts';
@@ -24,13 +23,10 @@ const FAULT_MS = 4000;
 
 /** Waits until nginx-0 is the only holder of the virtual IP. */
 async function masterHolds({ stack, signal }: Stage): Promise<void> {
-  await until(
-    { what: 'The return of the virtual IP to nginx-0', timeoutMs: EFFECT_MS, signal },
-    async () => {
-      const [first, ...others] = (await stack.status()).virtualIp?.nodes ?? [];
-      return first?.state === 'master' && others.every(({ state }) => state === 'backup');
-    },
-  );
+  await untilEffect('The return of the virtual IP to nginx-0', { signal }, async () => {
+    const [first, ...others] = (await stack.status()).virtualIp?.nodes ?? [];
+    return first?.state === 'master' && others.every(({ state }) => state === 'backup');
+  });
 }
 
 /**
@@ -43,8 +39,9 @@ async function takeoverIn(stage: Stage): Promise<() => Promise<unknown>> {
   const port = portsFrom(stage.stack.basePort).keepalived(1);
   const { signal } = stage;
   return () =>
-    until(
-      { what: 'The takeover by nginx-1', timeoutMs: EFFECT_MS, signal, everyMs: 20 },
+    untilEffect(
+      'The takeover by nginx-1',
+      { signal, everyMs: 20 },
       async () => (await agentStatus({ pid, port }))?.state === 'master',
     );
 }

@@ -1,8 +1,7 @@
-import { createInterface } from 'node:readline';
 import type { ConnectionOptions } from 'mysql2/promise';
 import { gatewayOf } from '../../gateway/listener/connection-id.ts';
-import { Child, type Launch } from '../gateway/child.ts';
-import { REQUEST_MS } from '../gateway/journal.ts';
+import type { Launch } from '../gateway/child.ts';
+import { ClientProgram } from '../gateway/client-program.ts';
 import type { Command, Response } from './client-process.ts';
 
 /** The machine or pod on which the SQL clients run. */
@@ -41,29 +40,27 @@ export interface FleetConnection {
 const LOGINS_TO_FIND_GATEWAY = 100;
 
 /** TLS connections to the gateways, held by a child process that is killed on disposal. */
-export class Connections implements AsyncDisposable {
-  readonly #child: Child;
+export class Connections extends ClientProgram<Response> {
   readonly #login: ConnectionOptions;
-  readonly #pending = new Map<number, PromiseWithResolvers<Response>>();
   #count = 0;
-  #exit: Error | undefined;
 
   constructor({ launch, address }: Host, account: ConnectionOptions) {
+    super(launch, (line) => {
+      // Ignore an incomplete line, which a killed process may leave.
+      if (!line.endsWith('}')) return undefined;
+      const response = JSON.parse(line) as Response;
+      return [String(response.id), response];
+    });
     // Skip certificate verification: a user-supplied certificate may not cover this address, and
     // the account is temporary.
     const ssl = { rejectUnauthorized: false };
-    this.#login = { ...address, ...account, ssl, connectTimeout: 60_000 };
-    this.#child = new Child(launch);
-    createInterface(this.#child.process.stdout).on('line', (line) => {
-      // Ignore an incomplete line, which a killed process may leave.
-      if (!line.endsWith('}')) return;
-      const response = JSON.parse(line) as Response;
-      this.#pending.get(response.id)?.resolve(response);
-    });
-    void this.#child.ended.then(() => {
-      this.#exit = new Error(`The process of the SQL clients exited: ${this.#child.errors}`);
-      for (const { reject } of this.#pending.values()) reject(this.#exit);
-    });
+    this.#login = {
+      host: address.host,
+      port: address.port,
+      ...account,
+      ssl,
+      connectTimeout: 60_000,
+    };
   }
 
   /**
@@ -85,27 +82,10 @@ export class Connections implements AsyncDisposable {
     throw new Error(`No connection reached gateway-${wanted}. Set gateway.replicas to 2.`);
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#child[Symbol.asyncDispose]();
-  }
-
   async #send(command: Command): Promise<number> {
-    if (this.#exit !== undefined) throw this.#exit;
     const id = (this.#count += 1);
-    const pending = Promise.withResolvers<Response>();
-    this.#pending.set(id, pending);
-    const timeout = setTimeout(
-      () => pending.reject(new Error(`No response within ${REQUEST_MS / 1000} s`)),
-      REQUEST_MS,
-    );
-    this.#child.process.stdin.write(`${JSON.stringify({ id, ...command })}\n`);
-    try {
-      const response = await pending.promise;
-      if ('error' in response) throw new SqlError(response);
-      return response.value;
-    } finally {
-      clearTimeout(timeout);
-      this.#pending.delete(id);
-    }
+    const response = await this.request(String(id), JSON.stringify({ id, ...command }));
+    if ('error' in response) throw new SqlError(response);
+    return response.value;
   }
 }

@@ -16,7 +16,7 @@ export const CONNECTIONS = 1000;
 export const TURN_MS = 40;
 const TRANSACTION_MS = 10_000;
 /** How many connections are opened at a time at startup, and checked at a time at the end. */
-export const CONCURRENCY = 8;
+const CONCURRENCY = 8;
 
 type Context = Omit<DrillContext, 'recording'>;
 
@@ -139,11 +139,16 @@ export class Fleet implements Clients, AsyncDisposable {
   async #startPooled({ pooled, isReading = false }: Plan): Promise<void> {
     const hasLargeSchema = this.#stage.own?.isProduction === true;
     const joined = (index: number): string => (hasLargeSchema ? tableAt(index) : 'counter');
-    const clients = await this.#times(pooled, 'Opening idle connections', async (index) => {
-      const client = await this.connect(`pooled-${index}`);
-      await client.read(joined(index));
-      return client;
-    });
+    const clients = await forEachIndex(
+      this.#stage,
+      pooled,
+      'Opening idle connections',
+      async (index) => {
+        const client = await this.connect(`pooled-${index}`);
+        await client.read(joined(index));
+        return client;
+      },
+    );
     for (const [index, client] of clients.entries()) {
       const use = async (): Promise<void> => {
         if (!isReading) await client.insert();
@@ -154,21 +159,26 @@ export class Fleet implements Clients, AsyncDisposable {
   }
 
   async #startTransactions(count: number): Promise<void> {
-    await this.#times(count, 'Opening connections with a transaction', async (index) => {
-      const client = await this.connect(`transaction-${index}`);
-      const counter = index + 1;
-      let commit = await client.begin(counter);
-      const loop = async (): Promise<void> => {
-        await this.#pause((TRANSACTION_MS * counter) / count);
-        await commit();
-        while (this.#continues(client)) {
-          commit = await client.begin(counter);
-          await this.#pause(TRANSACTION_MS);
+    await forEachIndex(
+      this.#stage,
+      count,
+      'Opening connections with a transaction',
+      async (index) => {
+        const client = await this.connect(`transaction-${index}`);
+        const counter = index + 1;
+        let commit = await client.begin(counter);
+        const loop = async (): Promise<void> => {
+          await this.#pause((TRANSACTION_MS * counter) / count);
           await commit();
-        }
-      };
-      this.#loops.push(loop());
-    });
+          while (this.#continues(client)) {
+            commit = await client.begin(counter);
+            await this.#pause(TRANSACTION_MS);
+            await commit();
+          }
+        };
+        this.#loops.push(loop());
+      },
+    );
   }
 
   async #stop(): Promise<Requests> {
@@ -177,7 +187,7 @@ export class Fleet implements Clients, AsyncDisposable {
     this.#stopping.abort();
     await Promise.all(this.#loops);
     // Use every connection once more, because most have been idle since the fault.
-    await this.#times(this.#clients.length, 'Checking connections', async (index) =>
+    await forEachIndex(this.#stage, this.#clients.length, 'Checking connections', async (index) =>
       this.#clients[index]?.insert(),
     );
     return { startedMs: this.#startedMs, endedMs, all: this.#journal.requests };
@@ -193,25 +203,26 @@ export class Fleet implements Clients, AsyncDisposable {
       () => undefined,
     );
   }
+}
 
-  /** Runs an action for each index, a few at a time, and shows the progress. */
-  async #times<T>(
-    count: number,
-    topic: string,
-    action: (index: number) => Promise<T>,
-  ): Promise<T[]> {
-    const progress = plainProgress(this.#stage.note);
-    const results: T[] = [];
-    const indexes = Array.from({ length: count }).keys();
-    const work = async (): Promise<void> => {
-      for (const index of indexes) {
-        this.#stage.signal.throwIfAborted();
-        progress.busy(topic, `${index + 1} of ${count}`);
-        results[index] = await action(index);
-      }
-    };
-    await Promise.all(Array.from({ length: CONCURRENCY }, work));
-    if (count > 0) progress.done(topic, `${count} of ${count}`);
-    return results;
-  }
+/** Runs an action for each index, a few at a time, and shows the progress. */
+export async function forEachIndex<T>(
+  { note, signal }: Pick<DrillContext, 'note' | 'signal'>,
+  count: number,
+  topic: string,
+  action: (index: number) => Promise<T>,
+): Promise<T[]> {
+  const progress = plainProgress(note);
+  const results: T[] = [];
+  const indexes = Array.from({ length: count }).keys();
+  const work = async (): Promise<void> => {
+    for (const index of indexes) {
+      signal.throwIfAborted();
+      progress.busy(topic, `${index + 1} of ${count}`);
+      results[index] = await action(index);
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENCY }, work));
+  if (count > 0) progress.done(topic, `${count} of ${count}`);
+  return results;
 }

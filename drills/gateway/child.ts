@@ -15,8 +15,8 @@ export class Child implements AsyncDisposable {
   readonly process: ChildProcessWithoutNullStreams;
   /** Resolves when the process has exited, or has failed to start. */
   readonly ended: Promise<void>;
+  protected hasEnded = false;
   #errors = '';
-  #hasEnded = false;
 
   constructor({ argv: [program = '', ...args], env, cwd }: Launch) {
     this.process = spawn(program, args, { env: { ...process.env, ...env }, cwd, detached: true });
@@ -28,7 +28,7 @@ export class Child implements AsyncDisposable {
     this.process.stdin.on('error', () => undefined);
     this.ended = new Promise((resolve) => {
       this.process.once('close', () => {
-        this.#hasEnded = true;
+        this.hasEnded = true;
         resolve();
       });
     });
@@ -42,7 +42,7 @@ export class Child implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     const { pid } = this.process;
-    if (pid !== undefined && !this.#hasEnded) signalGroup(pid, 'SIGKILL');
+    if (pid !== undefined && !this.hasEnded) signalGroup(pid, 'SIGKILL');
     await this.ended;
   }
 }

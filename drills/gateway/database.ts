@@ -1,7 +1,4 @@
 import type { RowDataPacket } from 'mysql2/promise';
-import { Problem } from '../../common/errors/problem.ts';
-import { programPath } from '../../common/paths.ts';
-import { run } from '../../common/system/run.ts';
 import type { Stage } from '../scenario.ts';
 import { GATEWAY_DATABASE, primaryOf } from '../stack/table.ts';
 
@@ -30,15 +27,10 @@ export async function onPrimary(
  */
 export async function createDatabase(stage: Stage): Promise<Account> {
   const { stack, signal } = stage;
-  if ((await stack.status()).gateway === undefined)
-    throw new Problem('This drill requires the gateway. Set gateway.replicas to 2.');
+  await stack.gateway();
   await onPrimary(stage, `DROP DATABASE IF EXISTS ${GATEWAY_DATABASE}`);
   const create = ['database', 'create', GATEWAY_DATABASE, '--user', `drill_${Date.now()}`];
-  const { stdout } = await run(
-    [process.execPath, programPath('cli/main.ts'), ...create, '--json', '--data', stack.dataDir],
-    { signal },
-  );
-  return JSON.parse(stdout) as Account;
+  return JSON.parse(await stack.holdfast([...create, '--json'], signal)) as Account;
 }
 
 /** Returns the environment variables that pass the account to the drill's client programs. */

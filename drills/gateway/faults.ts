@@ -4,7 +4,8 @@ import { signalGroup } from '../../common/system/processes.ts';
 import type { Side } from '../../platform/local/links/link.ts';
 import type { Traveller } from '../../platform/local/links/links.ts';
 import { commitsBlocked } from '../faults/errant.ts';
-import { epochOf, promotedAfter, primaryGets } from '../faults/failovers.ts';
+import { ofPrimary, primaryGets } from '../faults/failovers.ts';
+import { impair, linksBetween } from '../faults/links.ts';
 import {
   freeze,
   frozen,
@@ -15,7 +16,7 @@ import {
   switchover,
 } from '../faults/processes.ts';
 import { inSteps } from '../faults/steps.ts';
-import { named, primary, primaryMoved, restarted, type Victim } from '../faults/victims.ts';
+import { named, primary, primaryMoved, type Victim } from '../faults/victims.ts';
 import { onThisMachine } from '../fleet/local.ts';
 import { LOST, type FleetPlatform } from '../fleet/scenarios.ts';
 import type { Fault, Stage } from '../scenario.ts';
@@ -35,16 +36,11 @@ const PARTITION_MS = 10_000;
  * Simulates a network partition between the given processes and a member. The packets are held back
  * until the returned object is disposed.
  */
-function cut({ own }: Stage, from: readonly Traveller[], { name }: Victim, way: Side): Disposable {
-  const links = from.flatMap((one) => own?.links?.between(one, name) ?? []);
+function cut(stage: Stage, from: readonly Traveller[], { name }: Victim, way: Side): Disposable {
+  const links = from.flatMap((one) => linksBetween(stage, one, name));
   if (!links.some(({ connections }) => connections > 0))
     throw new Error(`No link to ${name} has a connection, so a partition would have no effect.`);
-  for (const link of links) link.cut(way);
-  return {
-    [Symbol.dispose]: () => {
-      for (const link of links) link.mend();
-    },
-  };
+  return impair(links, (link) => link.cut(way));
 }
 
 async function commitsWaiting(stage: Stage, sql: Connection): Promise<string> {
@@ -55,36 +51,29 @@ async function commitsWaiting(stage: Stage, sql: Connection): Promise<string> {
  * Kills the primary while the replicas have commits that were not acknowledged to any client.
  * Retrying those commits would apply them twice.
  */
-const killedDuringCommits: Fault = inSteps(async (stage, steps) => {
-  const victim = await primary(stage);
-  const epoch = await epochOf(stage);
-  await withSql(stage.stack, victim.name, async (sql) => {
+const killedDuringCommits: Fault = ofPrimary((stage, steps, victim) =>
+  withSql(stage.stack, victim.name, async (sql) => {
     using _acknowledgments = cut(stage, ['replicas'], victim, 'to');
     steps.saw(await commitsWaiting(stage, sql));
     kill(victim, steps);
     await gone(victim, stage.signal);
-  });
-  steps.saw(await promotedAfter(stage, epoch));
-  steps.saw(await restarted(stage, victim));
-});
+  }),
+);
 
 /**
  * Sends SIGTERM to the primary while commits wait for a replica. During shutdown, MySQL reports
  * such commits as successful although no replica has received them.
  */
-const terminatedDuringCommits: Fault = inSteps(async (stage, steps) => {
-  const victim = await primary(stage);
-  const epoch = await epochOf(stage);
-  await withSql(stage.stack, victim.name, async (sql) => {
+const terminatedDuringCommits: Fault = ofPrimary((stage, steps, victim, promoted) =>
+  withSql(stage.stack, victim.name, async (sql) => {
     using _replication = cut(stage, ['replicas'], victim, 'both');
     steps.saw(await commitsWaiting(stage, sql));
     steps.did(`${victim.name} received SIGTERM.`);
     signalGroup(victim.pid, 'SIGTERM');
-    steps.saw(await promotedAfter(stage, epoch));
+    await promoted();
     await gone(victim, stage.signal);
-  });
-  steps.saw(await restarted(stage, victim));
-});
+  }),
+);
 
 /** Partitions the primary so that the gateways can reach it but the operator cannot demote it. */
 const partitioned: Fault = inSteps(async (stage, steps) => {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Problem } from '../../common/errors/problem.ts';
 import { CACHE_DIR } from '../../common/paths.ts';
@@ -22,6 +22,10 @@ export const JDK: Toolchain = [
 ];
 export const MAVEN: Toolchain = ['Maven (mvn)', ['mvn', '--version']];
 
+/** The pinned drivers, which the compatibility tests use too. */
+export const PYMYSQL = ['PyMySQL==1.1.2', 'cryptography==46.0.7'];
+export const GO_DRIVER = 'github.com/go-sql-driver/mysql@v1.9.3';
+
 /** @returns the titles of the toolchains that are not installed */
 export async function missingToolchains(
   toolchains: readonly Toolchain[],
@@ -41,7 +45,7 @@ export async function requireToolchains(toolchains: readonly Toolchain[]): Promi
   );
 }
 
-interface Installation {
+interface CachedBuild {
   readonly title: string;
   /** The commands run in an empty directory, which is then moved into the cache. */
   readonly commands: readonly (readonly string[])[];
@@ -56,7 +60,7 @@ interface Installation {
  */
 export async function installed(
   { note, signal }: Pick<Stage, 'note' | 'signal'>,
-  { title, commands, inputs }: Installation,
+  { title, commands, inputs }: CachedBuild,
 ): Promise<string> {
   const key = createHash('sha256').update(JSON.stringify([commands, inputs]));
   const parent = join(CACHE_DIR, 'drill-clients');
@@ -79,6 +83,25 @@ export async function installed(
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }
+}
+
+/** Builds a Go program from one source file. @returns the path of the executable */
+export async function goProgram(
+  stage: Pick<Stage, 'note' | 'signal'>,
+  source: string,
+  modules: readonly string[],
+): Promise<string> {
+  const directory = await installed(stage, {
+    title: modules.join(', '),
+    commands: [
+      ['cp', source, '.'],
+      ['go', 'mod', 'init', 'app'],
+      ['go', 'get', ...modules],
+      ['go', 'build', '-buildvcs=false', '-o', 'app'],
+    ],
+    inputs: readFileSync(source, 'utf8'),
+  });
+  return join(directory, 'app');
 }
 
 /**

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { until } from '../../common/async/wait.ts';
 import { programPath } from '../../common/paths.ts';
 import {
   loadLocalConfig,
@@ -8,7 +9,6 @@ import {
   type Topology,
 } from '../../platform/local/stack/config.ts';
 import { reserveBlocks } from './ports.ts';
-import { SLOW, waitFor } from './wait.ts';
 
 const MAIN = programPath('cli/main.ts');
 
@@ -86,10 +86,10 @@ export const hasEnded = ({ child }: RunningCli): boolean =>
 export async function untilPrinted(
   cli: RunningCli,
   line: RegExp,
-  timeoutMs: number = SLOW.timeoutMs,
+  timeoutMs = 180_000,
 ): Promise<void> {
   const isSettled = (): boolean => line.test(cli.output()) || hasEnded(cli);
-  await waitFor(`${line}`, isSettled, timeoutMs).catch(() => undefined);
+  await until({ what: `${line}`, timeoutMs, everyMs: 20 }, isSettled).catch(() => undefined);
   if (line.test(cli.output())) return;
   cli.child.kill('SIGTERM');
   const { stdout, stderr } = await cli.ended;

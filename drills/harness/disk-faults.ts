@@ -1,7 +1,7 @@
-import { closeSync, openSync, readFileSync, realpathSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import { compileLibrary, hasMapped } from './preload.ts';
+import { PreloadedLibrary } from './preload.ts';
 
 // The order of these lists and the sizes below match the definitions in disk-faults.c.
 export const FILE_OPERATIONS = [
@@ -62,36 +62,21 @@ export interface ActiveRule extends Disposable {
 /**
  * Makes the file operations of members hang, slow down or fail, with a preloaded library. It cannot
  * see InnoDB's page I/O with `innodb_use_native_aio`, which is off by default on members.
+ * The library must be first in LD_PRELOAD.
  */
-export class DiskFaults {
-  /** The path of the compiled library. It must be first in LD_PRELOAD. */
-  readonly library: string;
-  /** The path of the file that holds the rules, for DISK_FAULTS_FILE. */
-  readonly file: string;
+export class DiskFaults extends PreloadedLibrary {
   /** The operations of the rule in each slot, or 0 for a free slot. */
   readonly #masks = new Int32Array(MAX_RULES);
 
-  private constructor(directory: string) {
-    this.library = join(directory, 'disk-faults.so');
-    this.file = join(directory, 'disk-faults');
-  }
-
   /** @throws Problem when the library does not compile */
-  static async build(directory: string): Promise<DiskFaults> {
-    const faults = new DiskFaults(realpathSync(directory));
-    await compileLibrary(join(import.meta.dirname, 'disk-faults.c'), faults.library);
-    writeFileSync(faults.file, Buffer.alloc(offsetOf(MAX_RULES)));
-    return faults;
+  static build(directory: string): Promise<DiskFaults> {
+    const faults = new DiskFaults(directory, join(import.meta.dirname, 'disk-faults.c'));
+    return faults.create(offsetOf(MAX_RULES));
   }
 
   /** The environment for a stack. It affects only mysqld and sync proxies. */
   get env(): Readonly<Record<string, string>> {
     return { LD_PRELOAD: this.library, DISK_FAULTS_FILE: this.file };
-  }
-
-  /** Checks that a mysqld or a sync proxy has loaded the library. */
-  appliesTo(pid: number): boolean {
-    return hasMapped(pid, this.file);
   }
 
   /** Adds a rule, which also applies after a restart. If several rules match, only one applies. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { ConnectionOptions } from 'mysql2/promise';
+import { until } from '../../common/async/wait.ts';
 import { memberDirectory } from '../../common/servers/mysql/files.ts';
 import { isAlive, signalGroup } from '../../common/system/processes.ts';
 import { shardDirectory, storedShards } from '../../platform/local/shards/paths.ts';
@@ -8,7 +9,8 @@ import { pathsIn } from '../../platform/local/stack/layout.ts';
 import { readRecord, runningRecord } from '../../platform/local/supervisor/record.ts';
 import { startCli, stdoutOf, type Ended, type RunningCli } from './cli.ts';
 import { connectSql, type SqlSession } from './sql.ts';
-import { waitFor } from './wait.ts';
+
+const EXIT = { timeoutMs: 20_000, everyMs: 20 };
 
 /** A local stack that is operated through the CLI. The stacks of tests and drills extend it. */
 export class CliStack {
@@ -72,13 +74,13 @@ export async function killStack(dataDir: string): Promise<void> {
   const { supervisor } = runningRecord(pathsIn(dataDir).record) ?? {};
   if (supervisor !== undefined) {
     process.kill(supervisor.pid, 'SIGKILL');
-    await waitFor('the supervisor to exit', () => !isAlive(supervisor));
+    await until({ ...EXIT, what: 'The exit of the supervisor' }, () => !isAlive(supervisor));
   }
   const processes = Array.from({ length: storedShards(dataDir) }, (_, shard) =>
     shardDirectory(dataDir, shard),
   ).flatMap((directory) => readRecord(pathsIn(directory).record)?.processes ?? []);
   for (const { pid } of processes.filter(isAlive)) signalGroup(pid, 'SIGKILL');
-  await waitFor('its processes to exit', () => !processes.some(isAlive));
+  await until({ ...EXIT, what: 'The exit of its processes' }, () => !processes.some(isAlive));
 }
 
 /** Opens a root session, with all roles active, on a member of a stack. */

@@ -1,4 +1,3 @@
-import type { Connection } from 'mysql2/promise';
 import { needsApi } from '../../common/deployment/database-only.ts';
 import { podNames, PORTS, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
@@ -18,6 +17,7 @@ import {
   type Access,
 } from '../../platform/kubernetes/status/installed-stack.ts';
 import { PolledProbes } from '../../platform/kubernetes/status/polled-probes.ts';
+import type { SqlSession } from '../harness/sql.ts';
 import { openSession } from '../queries.ts';
 import type { Fault, DrillContext } from '../scenario.ts';
 import { untilHealthy, type StackUnderTest } from '../stack/under-test.ts';
@@ -52,7 +52,6 @@ export function clusterStages(options: ClusterOptions, common: Common): Stages<C
         throw refusalOfShards(shards, 'Use --namespace of an installation with one shard.');
       return { ...common, own: null, stack: found };
     },
-    went: () => undefined,
     end: () => Promise.resolve(found?.close()),
   };
 }
@@ -120,7 +119,7 @@ export class Cluster extends InstalledStack implements StackUnderTest {
     });
   }
 
-  async sql(name: string, user: string = USERS.operator): Promise<Connection> {
+  async sql(name: string, user: string = USERS.operator): Promise<SqlSession> {
     const port = await this.forwards.to({ metadata: { name } }, PORTS.mysql);
     return await openSession(port, this.password(user), user, this.#tls);
   }

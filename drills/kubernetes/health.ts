@@ -10,7 +10,7 @@ import {
 } from '../../platform/kubernetes/objects.ts';
 import { problemsOfMembers } from '../stack/health.ts';
 
-/** Workloads that the settings can leave out, or that earlier releases lack. */
+/** Workloads that the settings can leave out. */
 const OPTIONAL = new Set<string>([WORKLOADS.backup, WORKLOADS.gateway, WORKLOADS.maintenance]);
 /** Workloads that a database-only installation lacks. */
 const API = new Set<string>([WORKLOADS.edge, WORKLOADS.web, WORKLOADS.redis, WORKLOADS.sentinel]);

@@ -22,9 +22,7 @@ const STEP_MS = 300_000;
 
 export const drainEachNode: ClusterFault = inSteps(async (stage, steps) => {
   const { stack, signal } = stage;
-  for (const {
-    metadata: { name },
-  } of await stack.nodes(signal)) {
+  for (const name of (await stack.nodes(signal)).map(({ metadata }) => metadata.name)) {
     const hit = (await stack.pods(signal)).filter(
       (pod) => pod.spec.nodeName === name && !isOver(pod),
     );

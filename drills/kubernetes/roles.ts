@@ -3,7 +3,7 @@ import { REDIS_CLI, SECRET, WORKLOADS } from '../../common/deployment/kubernetes
 import { podsOf, type Pod } from '../../platform/kubernetes/objects.ts';
 import { findScript, SERVERS, type Server } from '../../platform/kubernetes/status/processes.ts';
 import { primaryOf } from '../stack/table.ts';
-import { EFFECT_MS } from '../stack/under-test.ts';
+import { untilEffect } from '../stack/under-test.ts';
 import type { ClusterStage } from './cluster.ts';
 
 /** A component of the stack that a fault can target. */
@@ -42,11 +42,7 @@ export const ROLES: readonly Role[] = [
     choose: podOf(async (stage) => other(stage.stack.memberNames, await primary(stage))),
   },
   { name: 'redis-master', ...SERVERS.redis, choose: podOf((stage) => redisMaster(stage)) },
-  {
-    name: 'sentinel',
-    ...SERVERS.sentinel,
-    choose: firstOf(WORKLOADS.sentinel),
-  },
+  { name: 'sentinel', ...SERVERS.sentinel, choose: firstOf(WORKLOADS.sentinel) },
   { name: 'web', ...SERVERS.web, choose: firstOf(WORKLOADS.web) },
   { name: 'edge', ...SERVERS.edge, choose: firstOf(WORKLOADS.edge) },
   {
@@ -116,13 +112,9 @@ export async function pidsOf(
   other = '',
 ): Promise<string> {
   const where = { pod: metadata.name, container: role.container };
-  return await until(
-    {
-      what: `A running ${role.container} in ${where.pod}`,
-      timeoutMs: EFFECT_MS,
-      signal,
-      everyMs: 250,
-    },
+  return await untilEffect(
+    `A running ${role.container} in ${where.pod}`,
+    { signal, everyMs: 250 },
     async () => {
       const pids = (await stack.kubectl.exec(where, findScript(role.process), { signal })).trim();
       return pids === '' || pids === other ? null : pids;

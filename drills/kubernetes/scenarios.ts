@@ -4,7 +4,7 @@ import { longTransaction } from '../faults/clients.ts';
 import { cpuShortageDrills } from '../faults/cpu-shortage.ts';
 import { NO_FAULT } from '../faults/no-fault.ts';
 import { fleetDrills } from '../fleet/scenarios.ts';
-import { NOTHING_FAILS, scenariosOf, type Bounds, type Written } from '../scenario.ts';
+import { scenariosOf, type Bounds, type Written } from '../scenario.ts';
 import type { ClusterStage } from './cluster.ts';
 import { THROTTLED_NODES } from './cpu-shortage.ts';
 import { CLUSTER_FLEET } from './fleet.ts';
@@ -32,7 +32,7 @@ import { VIRTUAL_IP_DRILLS } from './virtual-ip.ts';
 import { primaryInZoneOfLeader, zoneFails } from './zones.ts';
 
 /** The recovery limit allows up to two minutes for pods to restart. */
-const BOUNDS: Bounds = { ...NOTHING_FAILS, healMs: 120_000 };
+const BOUNDS: Bounds = { failures: 'none', healMs: 120_000 };
 
 function boundsOf({ name }: Role, medianWriteGapMs: number): Partial<Bounds> {
   if (name === 'edge') return { failures: 'on the broken nginx' };
@@ -182,8 +182,5 @@ const WHOLE: readonly Written<ClusterStage>[] = [
 /** All drills on Kubernetes, in the order in which `holdfast drill` lists them. */
 export const CLUSTER_SCENARIOS = scenariosOf(
   [...PODS, ...NODES, ...WHOLE, ...fleetDrills(CLUSTER_FLEET), ...VIRTUAL_IP_DRILLS],
-  {
-    bounds: BOUNDS,
-    load: CLUSTER_LOAD,
-  },
+  { bounds: BOUNDS, load: CLUSTER_LOAD },
 );

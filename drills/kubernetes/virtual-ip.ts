@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../common/async/wait.ts';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { KEEPALIVED, virtualIpNamespace } from '../../common/deployment/virtual-ip-pods.ts';
 import { Problem } from '../../common/errors/problem.ts';
@@ -17,6 +16,7 @@ import { saturateCpus } from '../faults/cpu.ts';
 import { whileProbing } from '../faults/outage-probe.ts';
 import { inSteps, type Steps } from '../faults/steps.ts';
 import type { Written } from '../scenario.ts';
+import { untilEffect } from '../stack/under-test.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
 import { demand, runCommand } from './commands.ts';
 import { containerRestarted } from './expected-effects.ts';
@@ -25,7 +25,8 @@ import { primaryTo, NODE_FAULTS, type NodeFault } from './nodes.ts';
 
 type Member = VirtualIpOnNodes['nodes'][number];
 
-const WAIT = { timeoutMs: 120_000, everyMs: 100 } as const;
+const EVERY_MS = 100;
+const REPLACEMENT_MS = 120_000;
 
 async function statusOf({ stack, signal }: ClusterStage): Promise<VirtualIpOnNodes> {
   const edges = await stack.pods(signal, WORKLOADS.edge);
@@ -41,18 +42,26 @@ async function statusOf({ stack, signal }: ClusterStage): Promise<VirtualIpOnNod
  * stand by.
  */
 const settled = (stage: ClusterStage): Promise<Member> =>
-  until({ ...WAIT, what: 'A master with healthy backups', signal: stage.signal }, async () => {
-    const [first, ...others] = (await statusOf(stage)).nodes;
-    const areReady = others.length > 0 && others.every(({ state }) => state === 'backup');
-    return first?.state === 'master' && areReady ? first : null;
-  });
+  untilEffect(
+    'A master with healthy backups',
+    { signal: stage.signal, everyMs: EVERY_MS },
+    async () => {
+      const [first, ...others] = (await statusOf(stage)).nodes;
+      const areReady = others.length > 0 && others.every(({ state }) => state === 'backup');
+      return first?.state === 'master' && areReady ? first : null;
+    },
+  );
 
 const takenOver = (stage: ClusterStage, from: Member): Promise<string> =>
-  until({ ...WAIT, what: 'The takeover of the virtual IP', signal: stage.signal }, async () => {
-    const { nodes } = await statusOf(stage);
-    const holder = nodes.find(({ node, state }) => node !== from.node && state === 'master');
-    return holder === undefined ? null : `${holder.name} on ${holder.node} holds the address.`;
-  });
+  untilEffect(
+    'The takeover of the virtual IP',
+    { signal: stage.signal, everyMs: EVERY_MS },
+    async () => {
+      const { nodes } = await statusOf(stage);
+      const holder = nodes.find(({ node, state }) => node !== from.node && state === 'master');
+      return holder === undefined ? null : `${holder.name} on ${holder.node} holds the address.`;
+    },
+  );
 
 const takenBack = async (stage: ClusterStage): Promise<string> =>
   `${(await settled(stage)).node} holds the address again.`;
@@ -84,8 +93,8 @@ async function prepareKill(stage: ClusterStage): Promise<void> {
   const { name } = await settled(stage);
   const { containerStatuses = [] } = (await stack.pod(name, signal)).status;
   if (containerStatuses.every(({ restartCount }) => restartCount < 2)) return;
-  await stack.kubectl.run(['delete', 'pod', name], { signal, timeoutMs: WAIT.timeoutMs });
-  await stack.waitForHealth(WAIT.timeoutMs, signal);
+  await stack.kubectl.run(['delete', 'pod', name], { signal, timeoutMs: REPLACEMENT_MS });
+  await stack.waitForHealth(REPLACEMENT_MS, signal);
   await settled(stage);
 }
 

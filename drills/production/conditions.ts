@@ -1,7 +1,5 @@
 import { spawnSync } from 'node:child_process';
 import { Problem } from '../../common/errors/problem.ts';
-import { proxiesOf } from '../faults/sync-proxies.ts';
-import { gatewayOf } from '../fleet/local.ts';
 import type { Stage } from '../scenario.ts';
 import { primaryOf, withSql } from '../stack/table.ts';
 import type { Latency } from './latency.ts';
@@ -34,15 +32,8 @@ export async function applyConditions(
   latency: Latency,
 ): Promise<void> {
   const { stack, signal, note } = stage;
-  await gatewayOf(stack);
-  const proxies = await proxiesOf(stage, stack.memberNames);
-  for (const name of [...stack.memberNames, ...proxies.map((proxy) => proxy.name)]) {
-    const running = await stack.process(name);
-    if (running === null || !latency.appliesTo(running.pid))
-      throw new Problem(
-        `${name} has not loaded ${latency.library}. Set TMPDIR to a path without spaces or colons, on a file system without noexec.`,
-      );
-  }
+  await stack.gateway();
+  latency.checkLoadedBy((await stack.status()).processes);
   await withSql(stack, await primaryOf(stack, signal), (sql) => createLargeSchema(sql, stage));
   note('Waiting for the replicas to create the tables …');
   await stack.waitForHealth(APPLIED_MS, signal);

@@ -7,10 +7,10 @@ import { programPath } from '../../common/paths.ts';
 import { run } from '../../common/system/run.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { runCli, startCli } from '../harness/cli.ts';
-import { Clocks } from '../stack/clocks.ts';
+import { missingForPreload } from '../harness/preload.ts';
 import { Latency } from './latency.ts';
 
-const skip = Clocks.missingPrerequisite() ?? false;
+const skip = missingForPreload() ?? false;
 
 /**
  * A C program that prints how many milliseconds each kind of disk sync takes, and how many a TCP

@@ -58,7 +58,7 @@ async function* findingsOf(
     gateway,
   }));
   for (const { gateway } of endpoints) await bed.startGateway(gateway, without(removedGuard));
-  const load = await startSqlLoad({ endpoints, seed: SEED, now, profile: 'steady' });
+  const load = await startSqlLoad({ endpoints, seed: SEED, now });
   async function work(): Promise<void> {
     for (const pauseMs of [0, 1500]) {
       const afterMs = now() + pauseMs;

@@ -101,8 +101,6 @@ export interface Fault extends Period {
   readonly name: string;
   /** The endpoints that must accept writes despite the fault. Empty if no majority can work. */
   readonly workingEndpoints: readonly string[];
-  /** No gateway can serve, so the members can be healthy although no client writes. */
-  readonly isGatewayOutage?: boolean;
 }
 
 export interface Status {

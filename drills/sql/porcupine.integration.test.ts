@@ -36,12 +36,7 @@ slowTest(
   async (t) => {
     await using server = await startPlainServer({ series: 'any' });
     const endpoints = await endpointsOn(server, 3);
-    const load = await startSqlLoad({
-      endpoints,
-      seed: 2,
-      now: () => performance.now(),
-      profile: 'steady',
-    });
+    const load = await startSqlLoad({ endpoints, seed: 2, now: () => performance.now() });
     t.after(() => load.stop());
     await sleep(5000);
     await server.process.kill('SIGKILL');

@@ -13,16 +13,12 @@ import {
 } from './index.ts';
 import { endpointsOn } from './testing/stock.ts';
 
+const OPTIONS = { seed: 1, now: () => performance.now(), speed: 4 };
+
 test('one stock server', async (t) => {
   await using server = await startPlainServer({ series: 'any' });
   const endpoints = await endpointsOn(server, 3);
-  const load = await startSqlLoad({
-    endpoints,
-    seed: 1,
-    now: () => performance.now(),
-    profile: 'steady',
-    speed: 4,
-  });
+  const load = await startSqlLoad({ ...OPTIONS, endpoints });
   t.after(() => load.stop());
   function assertNoFinding(history: History): void {
     assert.deepEqual(checkHistory(history).map(describeFinding), []);
@@ -88,9 +84,8 @@ test('one stock server', async (t) => {
   await t.test('gives a finding for DDL, XA and events only if one is repeated', async () => {
     await load.stop();
     await server.sql('SET GLOBAL event_scheduler = ON');
-    const now = (): number => performance.now();
-    const options = { seed: 1, now, profile: 'steady', speed: 4, isExtended: true } as const;
-    const extended = await startSqlLoad({ ...options, endpoints: endpoints.slice(0, 2) });
+    const options = { ...OPTIONS, isExtended: true, endpoints: endpoints.slice(0, 2) };
+    const extended = await startSqlLoad(options);
     t.after(() => extended.stop());
     const repeatOne = async (table: string): Promise<void> => {
       const rows = async (): Promise<boolean> => (await server.sql(`TABLE ${table}`)).length > 0;

@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { missingForPreload } from '../harness/preload.ts';
 import { Clocks } from './clocks.ts';
 
-const missing = Clocks.missingPrerequisite();
+const missing = missingForPreload();
 const LIMIT = { timeout: 60_000, skip: missing !== undefined && `requires ${missing}` };
 
 /** For each line of input: prints the wall clock and the monotonic clock, in milliseconds. */

@@ -18,18 +18,13 @@ export class Clocks {
     this.library = library;
   }
 
-  /** Returns a missing prerequisite for shifting clocks on this machine, if any. */
-  static missingPrerequisite(): string | undefined {
-    return missingForPreload();
-  }
-
   /**
    * Compiles the clock library, and gives each named member a clock offset of 0.
    * @param dataDir the data directory of a stack that has never run
    * @throws Problem if a prerequisite is missing
    */
   static async open(dataDir: string, names: readonly string[]): Promise<Clocks> {
-    const missing = Clocks.missingPrerequisite();
+    const missing = missingForPreload();
     if (missing !== undefined) throw new Problem(`This drill requires ${missing}.`);
     const library = join(dataDir, 'clock.so');
     await compileLibrary(join(import.meta.dirname, 'clock.c'), library);

@@ -1,8 +1,9 @@
-import type { Connection } from 'mysql2/promise';
 import { operatorToken } from '../../common/deployment/operator-api.ts';
 import { NotRunningError, Problem } from '../../common/errors/problem.ts';
 import { USERS } from '../../common/names.ts';
+import { programPath } from '../../common/paths.ts';
 import { fetchJson } from '../../common/system/http.ts';
+import { run } from '../../common/system/run.ts';
 import { ThisMachine } from '../../dashboard/server/platforms/local.ts';
 import type { Platform } from '../../dashboard/server/platforms/platform.ts';
 import type { EdgeFault } from '../../dashboard/server/test-load.ts';
@@ -62,6 +63,13 @@ export class Stack implements StackUnderTest {
     return (await status.catch(() => null)) as OperatorView | null;
   }
 
+  /** Returns the address of the gateways. @throws Problem when the stack has none */
+  async gateway(): Promise<NonNullable<StackStatus['gateway']>> {
+    const { gateway } = await this.status();
+    if (gateway !== undefined) return gateway;
+    throw new Problem('The SQL clients require the gateway. Set gateway.replicas to 2.');
+  }
+
   /** Returns the named process, or null if it is not running. */
   async process(name: string): Promise<(ProcessView & { readonly pid: number }) | null> {
     const found = (await this.status()).processes.find((one) => one.name === name);
@@ -74,15 +82,13 @@ export class Stack implements StackUnderTest {
 
   /** The stored password, which a rotation can change. @param name an entry of USERS, or `redis` */
   password(name: string): string {
-    const password = storedSecrets(pathsIn(this.dataDir).secrets)[name];
+    const { secrets } = pathsIn(this.dataDir);
+    const password = storedSecrets(secrets)[name];
     if (password !== undefined) return password;
-    throw new Problem(
-      `${pathsIn(this.dataDir).secrets} has no password for ${name}. It may be from another ` +
-        'version of holdfast. Restart the stack with this version.',
-    );
+    throw new Problem(`${secrets} has no password for ${name}. Restart the stack.`);
   }
 
-  sql(name: string, user: string = USERS.operator): Promise<Connection> {
+  sql(name: string, user: string = USERS.operator): Promise<SqlSession> {
     const { mysql, mysqlAdmin } = portsFrom(this.basePort);
     const portOf = user === USERS.operator ? mysqlAdmin : mysql;
     return openSession(portOf(this.memberNames.indexOf(name)), this.password(user), user);
@@ -91,6 +97,12 @@ export class Stack implements StackUnderTest {
   /** Opens a root session on a member, with all roles active. The caller must close it. */
   root(name: string): Promise<SqlSession> {
     return connectAsRoot(this.dataDir, name);
+  }
+
+  /** Runs a command of the CLI on this stack. @returns its standard output, trimmed */
+  async holdfast(args: readonly string[], signal: AbortSignal): Promise<string> {
+    const argv = [process.execPath, programPath('cli/main.ts'), '--data', this.dataDir, ...args];
+    return (await run(argv, { signal })).stdout.trim();
   }
 
   /**

@@ -3,7 +3,7 @@ import { until } from '../../common/async/wait.ts';
 import { DATABASE, OPERATOR_DATABASE } from '../../common/names.ts';
 import { rowsFingerprint } from '../../common/servers/mysql/fingerprints/row-fingerprint.ts';
 import type { DrillContext } from '../scenario.ts';
-import { EFFECT_MS, type StackUnderTest } from './under-test.ts';
+import { untilEffect, type StackUnderTest } from './under-test.ts';
 
 /** The database of the sysbench drill. */
 export const SYSBENCH_DATABASE = 'holdfast_sysbench';
@@ -37,7 +37,7 @@ export const primaryMovedFrom = (
   name: string,
   everyMs = 50,
 ): Promise<string> =>
-  until({ what: `A failover from ${name}`, timeoutMs: EFFECT_MS, signal, everyMs }, async () => {
+  untilEffect(`A failover from ${name}`, { signal, everyMs }, async () => {
     const operator = await stack.operator(signal);
     if (operator === null || operator.primary === null || operator.primary === name) return null;
     return `${operator.primary} is the primary, epoch ${operator.epoch ?? '?'}.`;

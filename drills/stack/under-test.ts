@@ -1,9 +1,9 @@
-import type { Connection } from 'mysql2/promise';
-import { until } from '../../common/async/wait.ts';
+import { until, type Wait } from '../../common/async/wait.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import type { Platform } from '../../dashboard/server/platforms/platform.ts';
 import type { EdgeFault } from '../../dashboard/server/test-load.ts';
 import type { OperatorView } from '../../operator/view.ts';
+import type { SqlSession } from '../harness/sql.ts';
 
 /** The interface through which a drill accesses a stack, on any platform. */
 export interface StackUnderTest {
@@ -22,7 +22,7 @@ export interface StackUnderTest {
    * Opens a session on a member. The caller must close it.
    * @param user defaults to the operator's account
    */
-  sql(name: string, user?: string): Promise<Connection>;
+  sql(name: string, user?: string): Promise<SqlSession>;
   /**
    * Waits until the stack is healthy.
    * @throws Unhealthy on a timeout
@@ -48,7 +48,14 @@ export class Unhealthy extends Problem {
  * The timeout for a fault's expected effect, such as a failover. It only guards against hangs,
  * because each drill checks its own, stricter time limits.
  */
-export const EFFECT_MS = 120_000;
+const EFFECT_MS = 120_000;
+
+/** Polls until a fault's expected effect shows, for at most {@link EFFECT_MS}. See {@link until}. */
+export const untilEffect = <T extends object | string | number | boolean>(
+  what: string,
+  { signal, everyMs = 50 }: Pick<Wait, 'everyMs'> & { readonly signal: AbortSignal },
+  poll: Parameters<typeof until<T>>[1],
+): Promise<T> => until({ what, timeoutMs: EFFECT_MS, signal, everyMs }, poll);
 
 interface HealthWait {
   /** @returns the current health problems, or an empty list if the stack is healthy */

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
-import { until } from '../../common/async/wait.ts';
 import { unlessAborted } from '../../common/mysql-client/async.ts';
 import { CACHE_DIR } from '../../common/paths.ts';
 import { argvOf, run, RunError, type RunOptions } from '../../common/system/run.ts';
@@ -11,7 +10,7 @@ import { portsFrom } from '../../platform/local/stack/layout.ts';
 import { openSession } from '../queries.ts';
 import type { Stage } from '../scenario.ts';
 import { primaryOf, SYSBENCH_DATABASE } from '../stack/table.ts';
-import { EFFECT_MS } from '../stack/under-test.ts';
+import { untilEffect } from '../stack/under-test.ts';
 
 /* A third-party application with its own database and account, and without holdfast's client. */
 
@@ -71,14 +70,10 @@ export async function withSession<T>(
   signal: AbortSignal,
   use: (sql: Connection) => Promise<T>,
 ): Promise<T> {
-  const sql = await openSession(portOf(stage, member), PASSWORD, USER);
-  try {
-    signal.throwIfAborted();
-    const task = sql.query(`USE ${SYSBENCH_DATABASE}`).then(() => use(sql));
-    return await unlessAborted(task, signal);
-  } finally {
-    sql.destroy();
-  }
+  using sql = await openSession(portOf(stage, member), PASSWORD, USER);
+  signal.throwIfAborted();
+  const task = sql.query(`USE ${SYSBENCH_DATABASE}`).then(() => use(sql));
+  return await unlessAborted(task, signal);
 }
 
 /** Runs on one member until it fails or the signal aborts, and reports each success. */
@@ -122,25 +117,12 @@ export class Client implements AsyncDisposable {
     // Abort the work when the operator reports a new primary, because a frozen primary never closes
     // its connections.
     const moved = new AbortController();
-    const watch = setInterval(
-      () =>
-        void stack.operator().then(
-          (operator) => {
-            if ((operator?.primary ?? member) !== member) moved.abort();
-          },
-          () => undefined,
-        ),
-      RECONNECT_MS,
-    );
-    try {
-      await work(
-        member,
-        AbortSignal.any([moved.signal, this.#stop.signal]),
-        (more) => (this.count += more),
-      );
-    } finally {
-      clearInterval(watch);
-    }
+    const watch = async (): Promise<void> => {
+      if (((await stack.operator())?.primary ?? member) !== member) moved.abort();
+    };
+    using _watching = setInterval(() => void watch(), RECONNECT_MS);
+    const signal = AbortSignal.any([moved.signal, this.#stop.signal]);
+    await work(member, signal, (more) => (this.count += more));
   }
 
   /** Waits until `count` grows. @throws Error with the client's last error if it does not */
@@ -150,7 +132,7 @@ export class Client implements AsyncDisposable {
     // before this call.
     for (let report = 0; report < 2; report += 1) {
       const before = this.count;
-      await until({ what: `Progress of ${this.#what}`, timeoutMs: EFFECT_MS, signal }, () => {
+      await untilEffect(`Progress of ${this.#what}`, { signal }, () => {
         if (this.count > before) return true;
         throw new Error(`Last error of the client: ${this.#lastError}`);
       });

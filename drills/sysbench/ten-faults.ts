@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { purgeBinlogs, wiped } from '../faults/data.ts';
-import { epochOf, promotedAfter, primaryGets } from '../faults/failovers.ts';
+import { epochOf, ofPrimary, promotedAfter, primaryGets } from '../faults/failovers.ts';
 import { end, freeze, kill, switchover } from '../faults/processes.ts';
-import { inSteps } from '../faults/steps.ts';
+import { inSteps, type Steps } from '../faults/steps.ts';
 import { named, primary, replica, restarted } from '../faults/victims.ts';
 import type { Fault, Stage } from '../scenario.ts';
 import { primaryOf, SYSBENCH_DATABASE, valueOn } from '../stack/table.ts';
@@ -24,8 +24,7 @@ const LARGE_ROWS = 200_000;
 const AFTER_COMMIT_MS = 1000;
 
 /** Commits 200 MB in one transaction. That alone must cause no failover. */
-const largeTransaction: Fault = inSteps(async (stage, steps) => {
-  const name = await primaryOf(stage.stack, stage.signal);
+async function commitLargeTransaction(stage: Stage, steps: Steps, name: string): Promise<void> {
   const epoch = await epochOf(stage);
   steps.did(`A transaction of 200 MB began on ${name}.`);
   await withSession(stage, name, stage.signal, async (sql) => {
@@ -43,25 +42,19 @@ const largeTransaction: Fault = inSteps(async (stage, steps) => {
   if (operator?.primary !== name || operator.epoch !== epoch) {
     throw new Error('The large transaction caused a failover.');
   }
-});
+}
 
-const killedAfterLargeCommit: Fault = inSteps(async (stage, steps) => {
-  const victim = await primary(stage);
-  const epoch = await epochOf(stage);
-  for (const text of (await largeTransaction(stage)).evidence) steps.saw(`(${text})`);
-  kill(victim, steps);
-  steps.saw(await promotedAfter(stage, epoch));
-  steps.saw(await restarted(stage, victim));
+const killedAfterLargeCommit: Fault = async (stage) => {
+  const damage = await ofPrimary(async (_stage, steps, victim) => {
+    await commitLargeTransaction(stage, steps, victim.name);
+    kill(victim, steps);
+  })(stage);
   const name = await primaryOf(stage.stack, stage.signal);
-  const rows = await valueOn(
-    stage.stack,
-    name,
-    `(SELECT COUNT(*) FROM ${SYSBENCH_DATABASE}.large)`,
-  );
-  if (Number(rows) !== LARGE_ROWS) {
-    throw new Error(`${name} has ${rows} of the large transaction's ${LARGE_ROWS} rows.`);
-  }
-});
+  const count = `(SELECT COUNT(*) FROM ${SYSBENCH_DATABASE}.large)`;
+  const rows = Number(await valueOn(stage.stack, name, count));
+  if (rows === LARGE_ROWS) return damage;
+  throw new Error(`${name} has ${rows} of the large transaction's ${LARGE_ROWS} rows.`);
+};
 
 const primaryFrozen: Fault = async (stage) => {
   const epoch = await epochOf(stage);

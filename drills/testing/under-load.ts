@@ -10,7 +10,7 @@ import type { Figures } from '../api/load/requests.ts';
 import { inSteps } from '../faults/steps.ts';
 import { details, isPassed } from '../results.ts';
 import { newMarker, runOnce } from '../run.ts';
-import { withoutTimeLimits, type AllowedFailures, type DrillContext } from '../scenario.ts';
+import type { AllowedFailures, DrillContext } from '../scenario.ts';
 import type { StackUnderTest } from '../stack/under-test.ts';
 
 interface Setup {
@@ -34,12 +34,11 @@ export async function underLoad(
     await act(stage);
     steps.did('The action ended.');
   });
-  const bounds = withoutTimeLimits({ failures });
   const calm = { beforeMs: 1000, afterMs: 1000 };
   const recording = new Recording();
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
   const { outcome } = await runOnce(
-    { name: 'test', says: t.name, needs: 'any stack', load, bounds, calm, fault },
+    { name: 'test', says: t.name, needs: 'any stack', load, bounds: { failures }, calm, fault },
     { stack, own: null, now: sharedNow, signal: t.signal, note: () => undefined, recording },
     { run: 1, marker: newMarker(), file: join(directory, 'history.jsonl') },
   );

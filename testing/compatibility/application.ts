@@ -1,8 +1,7 @@
-import { createInterface } from 'node:readline';
 import { programPath } from '../../common/paths.ts';
 import { run } from '../../common/system/run.ts';
-import { Child, type Launch } from '../../drills/gateway/child.ts';
-import { REQUEST_MS } from '../../drills/gateway/journal.ts';
+import type { Launch } from '../../drills/gateway/child.ts';
+import { ClientProgram } from '../../drills/gateway/client-program.ts';
 import type { Context } from './row.ts';
 
 /*
@@ -17,7 +16,7 @@ import type { Context } from './row.ts';
  */
 
 export const HOLD_MS = 400;
-const COMMAND_MS = 180_000;
+export const COMMAND_MS = 180_000;
 
 export type Verb = 'create' | 'update' | 'transaction';
 
@@ -36,22 +35,15 @@ export async function outputOf(context: Context, { argv, ...options }: Launch): 
 }
 
 /** An application that runs in `serve` mode. Each worker has at most one request in flight. */
-export class Application implements AsyncDisposable {
-  readonly #child: Child;
-  readonly #waiting = new Map<string, (response: readonly string[]) => void>();
+export class Application extends ClientProgram<readonly string[]> {
   readonly #open = new Set<string>();
-  #exit: readonly string[] | undefined;
 
   constructor(launch: Launch, url: string) {
-    this.#child = new Child(commandOf(launch, 'serve', url));
-    createInterface(this.#child.process.stdout).on('line', (line) => {
+    super(commandOf(launch, 'serve', url), (line) => {
       const [worker = '', ...response] = line.split('\t');
-      if (response[0] === 'open') this.#open.add(worker);
-      else this.#waiting.get(worker)?.(response);
-    });
-    void this.#child.ended.then(() => {
-      this.#exit = ['error', `The application exited: ${this.#child.errors}`];
-      for (const respond of this.#waiting.values()) respond(this.#exit);
+      if (response[0] !== 'open') return [worker, response];
+      this.#open.add(worker);
+      return undefined;
     });
   }
 
@@ -64,21 +56,12 @@ export class Application implements AsyncDisposable {
    * @returns the row's ID
    * @throws Error if the framework reports an error, or if the row has the wrong value
    */
-  async request(worker: string, verb: Verb, argument: string | number): Promise<number> {
-    const { promise, resolve } = Promise.withResolvers<readonly string[]>();
-    const timer = setTimeout(resolve, REQUEST_MS, ['error', `No response in ${REQUEST_MS} ms`]);
-    this.#waiting.set(worker, resolve);
-    this.#child.process.stdin.write(`${worker}\t${verb}\t${argument}\n`);
-    const [outcome, detail, value] = this.#exit ?? (await promise);
-    clearTimeout(timer);
-    this.#open.delete(worker);
+  async send(worker: string, verb: Verb, argument: string | number): Promise<number> {
+    const response = this.request(worker, `${worker}\t${verb}\t${argument}`);
+    const [outcome, detail, value] = await response.finally(() => this.#open.delete(worker));
     if (outcome !== 'ok') throw new Error(`${verb}: ${detail}`);
     if (value !== (verb === 'create' ? '1' : '2'))
       throw new Error(`${verb}: row ${detail} has the value ${value}`);
     return Number(detail);
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#child[Symbol.asyncDispose]();
   }
 }

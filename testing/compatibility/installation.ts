@@ -1,6 +1,5 @@
 import { cpSync, existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { programPath } from '../../common/paths.ts';
 import { signalGroup } from '../../common/system/processes.ts';
 import { onPrimary, type Account } from '../../drills/gateway/database.ts';
 import { describeRecoveries } from '../../drills/gateway/recoveries.ts';
@@ -8,7 +7,7 @@ import type { Stack } from '../../drills/stack/stack.ts';
 import { primaryMovedFrom, primaryOf } from '../../drills/stack/table.ts';
 import { OwnStack } from '../../drills/stack/temporary-stack.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
-import { outputOf } from './application.ts';
+import { COMMAND_MS } from './application.ts';
 import type { Context, Database, FaultKind, Holdfast, Row } from './row.ts';
 
 const HEAL_MS = 120_000;
@@ -25,9 +24,10 @@ export class Installation {
   }
 
   readonly holdfast: Holdfast = (...args) =>
-    outputOf(this.#context, {
-      argv: [process.execPath, programPath('cli/main.ts'), '--data', this.#stack.dataDir, ...args],
-    });
+    this.#stack.holdfast(
+      args,
+      AbortSignal.any([this.#context.signal, AbortSignal.timeout(COMMAND_MS)]),
+    );
 
   async createDatabase({ id, also, driver, account: replace }: Row): Promise<Database> {
     const options = also === undefined ? [] : ['--also', also];

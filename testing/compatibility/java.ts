@@ -10,18 +10,24 @@ const MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-
 /**
  * Compiles a Java test application, and returns the command that runs it.
  * @param name a directory in `applications/` with `pom.xml` and `App.java`
+ * @param options for the Java virtual machine
  */
-export async function buildJava(context: Context, title: string, name: string): Promise<Launch> {
+export async function buildJava(
+  context: Context,
+  title: string,
+  name: string,
+  ...options: readonly string[]
+): Promise<Launch> {
   const sources = [`${name}/pom.xml`, `${name}/App.java`].map(sourceOf);
   const directory = await installed(context, {
     title,
     commands: [
       ['cp', ...sources, '.'],
       ['mvn', '--batch-mode', MAVEN_COPY, '-DoutputDirectory=.'],
-      ['javac', '--release', '17', '-cp', '*', 'App.java'],
+      ['javac', '--release', '17', '-proc:none', '-cp', '*', 'App.java'],
     ],
     inputs: sources.map((path) => readFileSync(path, 'utf8')).join(''),
   });
   const classPath = [directory, join(directory, '*'), sourceOf(name)].join(delimiter);
-  return { argv: ['java', '-XX:TieredStopAtLevel=1', '-cp', classPath, 'App'] };
+  return { argv: ['java', '-XX:TieredStopAtLevel=1', ...options, '-cp', classPath, 'App'] };
 }

@@ -86,12 +86,12 @@ export class ItemWorkload implements Workload {
     const verb = worker === 'plain' ? 'create' : 'transaction';
     let id = 0;
     await send([{ action: 'create', row, value: verb === 'create' ? 1 : 2 }], async () => {
-      id = await application.request(worker, verb, row);
+      id = await application.send(worker, verb, row);
       return [{ id }];
     });
     if (verb === 'transaction') return;
     await send([{ action: 'replace', row, id, value: 2 }], async () => {
-      await application.request(worker, 'update', id);
+      await application.send(worker, 'update', id);
       return [];
     });
   }

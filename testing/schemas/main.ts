@@ -14,8 +14,6 @@ const { values } = parseArgs({
     seeds: { type: 'string', default: '1-200' },
     paths: { type: 'string' },
     tables: { type: 'string', default: '1' },
-    /** The cli/main.ts of another checkout. */
-    cli: { type: 'string' },
     print: { type: 'boolean' },
   },
 });
@@ -38,7 +36,6 @@ if (values.print === true) {
     schemas,
     paths,
     tables: (content) => richest(content, Number(values.tables)),
-    main: values.cli,
     log: print,
   });
   print(`${findings.length} findings`);

@@ -29,8 +29,6 @@ export interface Run {
   readonly paths?: readonly string[] | undefined;
   /** Chooses the tables of a database for `restore table`. Each takes two restores of a whole backup. */
   readonly tables: (content: Content) => readonly string[];
-  /** The CLI's entry point, to test another checkout. */
-  readonly main?: string | undefined;
   readonly log: (line: string) => void;
 }
 
@@ -150,10 +148,9 @@ export async function runSchemas({
   schemas,
   paths = PATHS,
   tables,
-  main,
   log,
 }: Run): Promise<readonly string[]> {
-  await using bed = await Bed.start(main, log);
+  await using bed = await Bed.start(log);
   // A migration writes its own databases on the stock server.
   const onlyMigrates = paths.every((path) => path === 'migration' || path === 'verify');
   const databases = onlyMigrates ? [] : await createDatabases(bed, schemas);

@@ -33,23 +33,15 @@ export class Bed implements AsyncDisposable {
   readonly directory: string;
   readonly findings: string[] = [];
   readonly log: (line: string) => void;
-  readonly #main: string | undefined;
 
-  private constructor(
-    stock: PlainServer,
-    stack: TestStack,
-    main: string | undefined,
-    log: Bed['log'],
-  ) {
+  private constructor(stock: PlainServer, stack: TestStack, log: Bed['log']) {
     this.stock = stock;
     this.stack = stack;
     this.directory = dirname(stack.dataDir);
-    this.#main = main;
     this.log = log;
   }
 
-  /** @param main the CLI's entry point, to test another checkout */
-  static async start(main: string | undefined, log: Bed['log']): Promise<Bed> {
+  static async start(log: Bed['log']): Promise<Bed> {
     const directory = temporaryDirectory('holdfast-');
     writeFileSync(join(directory, 'holdfast.yaml'), SETTINGS);
     const env = {
@@ -58,7 +50,7 @@ export class Bed implements AsyncDisposable {
       HOLDFAST_DATABASE_ONLY: 'true',
     };
     const stack = await TestStack.create({ dataDir: join(directory, 'data'), env });
-    const ready = untilPrinted(stack.launch([], main), /^ready in /m);
+    const ready = untilPrinted(stack.launch(), /^ready in /m);
     process.once('exit', () => stack.supervisor.child.kill());
     const [stock] = await Promise.all([startPlainServer({ config: STOCK_CONFIG }), ready]);
     await loadTimeZones({ member: { name: 'stock', ...stock.login }, ...stock.login });
@@ -66,7 +58,7 @@ export class Bed implements AsyncDisposable {
       'the time zones',
       async () => (await stack.query('SELECT 1 FROM mysql.time_zone LIMIT 1')).length > 0,
     );
-    return new Bed(stock, stack, main, log);
+    return new Bed(stock, stack, log);
   }
 
   stockLogin(database: string): ConnectionOptions {
@@ -75,11 +67,8 @@ export class Bed implements AsyncDisposable {
 
   /** Runs a command. The last `--data` counts. */
   holdfast(...args: readonly string[]): Promise<Ended> {
-    return startCli(
-      ['--data', this.stack.dataDir, ...args],
-      { HOLDFAST_SOURCE_PASSWORD: 'mover' },
-      this.#main,
-    ).ended;
+    return startCli(['--data', this.stack.dataDir, ...args], { HOLDFAST_SOURCE_PASSWORD: 'mover' })
+      .ended;
   }
 
   /** Runs a command, and records a finding if it fails. */

@@ -120,7 +120,7 @@ export function parseLines(text: string): Lines {
   const final = entries.at(-1);
   if (head?.type !== 'head') {
     throw new Error(
-      'Reading the history failed: its header line is missing. The file is truncated, is not a drill history, or is from holdfast 0.1.0.',
+      'Reading the history failed: its header line is missing. The file is truncated, or is not a drill history.',
     );
   }
   if (final?.type !== 'final') {

@@ -32,17 +32,14 @@ export class Primaries {
    */
   async on<T>(shard: number, act: (sql: Connection, known: Known) => Promise<T>): Promise<T> {
     for (;;) {
-      let sql: Connection | undefined;
       try {
         const { sqlPorts, sqlPassword, sqlTls } = this.#accessTo(shard);
         const known = await this.#ask(shard);
         const port = sqlPorts[known.primary ?? ''] ?? 0;
-        sql = await openSession(port, sqlPassword, undefined, sqlTls);
+        using sql = await openSession(port, sqlPassword, undefined, sqlTls);
         return await act(sql, known);
       } catch {
         await sleep(RETRY_MS);
-      } finally {
-        sql?.destroy();
       }
     }
   }

@@ -7,17 +7,18 @@ import type { Stage } from '../../scenario.ts';
 import { variablesOf, type Account } from '../database.ts';
 import {
   GO,
+  GO_DRIVER,
+  goProgram,
   installed,
   JDK,
   MAVEN,
+  PYMYSQL,
   PYTHON,
   pythonPackages,
   requireToolchains,
 } from '../toolchains.ts';
 import { asFields, asSql, type Driver } from './session.ts';
 
-const PYMYSQL = ['PyMySQL==1.1.2', 'cryptography==46.0.7'];
-const GO_DRIVER = 'github.com/go-sql-driver/mysql@v1.9.3';
 const CONNECTOR_J = 'com.mysql:mysql-connector-j:9.4.0';
 const MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy';
 
@@ -55,16 +56,7 @@ const program = (name: string, argv: readonly string[], env = {}): Driver => ({
 export async function installDrivers(stage: Stage): Promise<readonly Driver[]> {
   await requireToolchains(DRIVER_TOOLCHAINS);
   const python = await pythonPackages(stage, PYMYSQL);
-  const go = await installed(stage, {
-    title: GO_DRIVER,
-    commands: [
-      ['cp', source('client.go'), '.'],
-      ['go', 'mod', 'init', 'client'],
-      ['go', 'get', GO_DRIVER],
-      ['go', 'build', '-buildvcs=false', '-o', 'client'],
-    ],
-    inputs: readFileSync(source('client.go'), 'utf8'),
-  });
+  const go = await goProgram(stage, source('client.go'), [GO_DRIVER]);
   const java = await installed(stage, {
     title: CONNECTOR_J,
     commands: [
@@ -77,7 +69,7 @@ export async function installDrivers(stage: Stage): Promise<readonly Driver[]> {
     await mysqlCli(stage),
     program('mysql2', [process.execPath, source('mysql2-process.ts')]),
     program('PyMySQL', ['python3', source('client.py')], python),
-    program('Go', [join(go, 'client')]),
+    program('Go', [go]),
     program('Connector/J', ['java', '-cp', `${java}:${join(java, '*')}`, 'Client']),
   ];
 }

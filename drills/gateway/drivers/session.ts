@@ -1,8 +1,7 @@
-import { createInterface } from 'node:readline';
 import { format } from 'mysql2';
-import { Child, type Launch } from '../child.ts';
+import type { Launch } from '../child.ts';
+import { ClientProgram } from '../client-program.ts';
 import type { Account } from '../database.ts';
-import { REQUEST_MS } from '../journal.ts';
 
 /*
  * A client program opens one connection, and executes a command for each line of its input. It
@@ -35,14 +34,11 @@ export function asSql([verb, sql = verb, ...parameters]: Command): string {
 }
 
 /** A running client program. */
-export class DriverSession implements AsyncDisposable {
-  readonly #child: Child;
-  readonly #lines: AsyncIterator<string>;
+export class DriverSession extends ClientProgram<string> {
   readonly #encode: Driver['encode'];
 
   constructor({ launch, encode }: Driver, account: Account) {
-    this.#child = new Child(launch(account));
-    this.#lines = createInterface(this.#child.process.stdout)[Symbol.asyncIterator]();
+    super(launch(account), (line) => ['', line]);
     this.#encode = encode;
   }
 
@@ -51,22 +47,10 @@ export class DriverSession implements AsyncDisposable {
    * @throws Error with the driver's message if the command fails
    */
   async execute(...command: Command): Promise<number> {
-    this.#child.process.stdin.write(`${this.#encode(command)}\n`);
-    const timeout = Promise.withResolvers<never>();
-    const late = (): void => timeout.reject(new Error(`No response within ${REQUEST_MS} ms`));
-    const timer = setTimeout(late, REQUEST_MS);
-    const line = await Promise.race([this.#lines.next(), timeout.promise]).finally(() =>
-      clearTimeout(timer),
-    );
-    if (line.done === true) {
-      await this.#child.ended;
-      throw new Error(`The client exited at ${command.join(' ')}: ${this.#child.errors}`);
-    }
-    if (!/^-?\d+$/.test(line.value)) throw new Error(`The client printed ${line.value}`);
-    return Number(line.value);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#child[Symbol.asyncDispose]();
+    const line = await this.request('', this.#encode(command)).catch((cause: Error) => {
+      throw new Error(`${command.join(' ')} failed: ${cause.message}`, { cause });
+    });
+    if (!/^-?\d+$/.test(line)) throw new Error(`The client printed ${line}`);
+    return Number(line);
   }
 }

@@ -64,8 +64,7 @@ test('allows healthy during a stall only for the time to detect it', () => {
   );
 });
 
-test('does not blame the status for lost gateways, or for a time without reports', () => {
+test('does not blame the status for a time without reports', () => {
   const always = healthyIf(() => true);
-  assert.deepEqual(found({ ...NO_MAJORITY, isGatewayOutage: true }, always), []);
   assert.deepEqual(found(NO_MAJORITY, always.toSpliced(12, 36)), []);
 });

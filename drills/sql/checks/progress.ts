@@ -41,8 +41,7 @@ export function checkProgress(
     const text = `${endpoint} acknowledged no write for ${seconds(lengthOf(period))}, although a majority could work.`;
     findings.push({ kind: 'no progress', text, period, operations: attemptsIn(period, own) });
   }
-  const outages = faults.filter(({ isGatewayOutage }) => isGatewayOutage === true);
-  for (const period of stallsIn(history, history.operations, outages)) {
+  for (const period of stallsIn(history, history.operations, [])) {
     const healthyMs = healthyTimeIn(period, statuses);
     if (healthyMs <= detectionMs) continue;
     const text = `No write was acknowledged for ${seconds(lengthOf(period))}, and the status was healthy for ${seconds(healthyMs)} of that time.`;

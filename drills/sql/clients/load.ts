@@ -16,8 +16,6 @@ export interface SqlLoadOptions {
   /** A monotonic clock in milliseconds, the same as for faults and statuses. */
   readonly now: () => number;
   readonly signal?: AbortSignal;
-  /** The profile of all rounds. By default, the seed chooses one for each. */
-  readonly profile?: Profile;
   /** Divides the clients' pauses. Default: 1, about 40 operations a second on each endpoint. */
   readonly speed?: number;
   /**
@@ -59,20 +57,18 @@ export class SqlLoad {
   readonly #options: SqlLoadOptions;
   readonly #stopping = new AbortController();
   readonly #signal: AbortSignal;
-  readonly #profiles: Random;
   readonly #clients: Client[] = [];
   readonly #finalReaders: readonly Client[];
   readonly #loops: Promise<void>[] = [];
   #round: Round;
 
   constructor(options: SqlLoadOptions, first: Endpoint) {
-    const { endpoints, seed, signal } = options;
+    const { endpoints, now, signal } = options;
     this.#options = options;
     this.#signal = AbortSignal.any([this.#stopping.signal, ...(signal ? [signal] : [])]);
     setMaxListeners(0, this.#signal);
     this.#signal.addEventListener('abort', () => this.#clients.forEach(({ sql }) => sql.close()));
-    this.#profiles = new Random(seed, 1000);
-    this.#round = this.#newRound(1);
+    this.#round = new Round(1, 'steady', now());
     this.#finalReaders = endpoints.map((endpoint) => this.#newClient('final reads', endpoint));
     for (const endpoint of endpoints) for (const role of ROLES) this.#start(role, endpoint);
     this.#start(TRUNCATER, first);
@@ -96,8 +92,9 @@ export class SqlLoad {
   }
 
   /** Resumes the clients on fresh keys. Does nothing while a round is running. */
-  startRound(profile?: Profile): void {
-    if (this.#round.hasEnded) this.#round = this.#newRound(this.#round.number + 1, profile);
+  startRound(profile: Profile = 'steady'): void {
+    const { hasEnded, number } = this.#round;
+    if (hasEnded) this.#round = new Round(number + 1, profile, this.#options.now());
   }
 
   /**
@@ -128,23 +125,11 @@ export class SqlLoad {
     await Promise.all(this.#loops);
   }
 
-  #newRound(number: number, profile = this.#options.profile): Round {
-    const drawn = this.#profiles.chance(1 / 3) ? 'truncating' : 'steady';
-    return new Round(number, profile ?? drawn, this.#options.now());
-  }
-
   #newClient(name: string, endpoint: Endpoint, settings?: string): Client {
     const { seed, now, speed = 1 } = this.#options;
     const random = new Random(seed, 1001 + this.#clients.length);
-    const client = new Client({
-      name,
-      endpoint,
-      settings,
-      random,
-      now,
-      speed,
-      signal: this.#signal,
-    });
+    const signal = this.#signal;
+    const client = new Client({ name, endpoint, settings, random, now, speed, signal });
     this.#clients.push(client);
     return client;
   }

@@ -1,11 +1,13 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Launch } from '../../../drills/gateway/child.ts';
 import {
   GO,
+  GO_DRIVER,
+  goProgram,
   installed,
   JDK,
   MAVEN,
+  PYMYSQL,
   PYTHON,
   pythonPackages,
   type Toolchain,
@@ -17,11 +19,7 @@ import { schemaOf } from '../schema.ts';
 import { ItemWorkload, type Concurrency } from '../workload.ts';
 
 const NPM_PACKAGES = ['typeorm@1.1.4', 'sequelize@6.37.8', 'knex@3.3.0', 'mysql2@3.27.0'];
-const GO_MODULES = [
-  'gorm.io/gorm@v1.31.2',
-  'gorm.io/driver/mysql@v1.6.0',
-  'github.com/go-sql-driver/mysql@v1.9.3',
-];
+const GO_MODULES = ['gorm.io/gorm@v1.31.2', 'gorm.io/driver/mysql@v1.6.0', GO_DRIVER];
 
 const PHP: Toolchain = [
   'PHP 8.2 or newer (apt install php-cli php-mysql)',
@@ -80,19 +78,9 @@ const node = (id: string, title: string): Row => ({
 const buildHibernate = (context: Context): Promise<Launch> =>
   buildJava(context, 'Hibernate, HikariCP and Flyway', 'hibernate');
 
-async function buildGorm(context: Context): Promise<Launch> {
-  const directory = await installed(context, {
-    title: 'GORM',
-    commands: [
-      ['cp', sourceOf('gorm.go'), '.'],
-      ['go', 'mod', 'init', 'app'],
-      ['go', 'get', ...GO_MODULES],
-      ['go', 'build', '-buildvcs=false', '-o', 'app'],
-    ],
-    inputs: readFileSync(sourceOf('gorm.go'), 'utf8'),
-  });
-  return { argv: [join(directory, 'app')] };
-}
+const buildGorm = async (context: Context): Promise<Launch> => ({
+  argv: [await goProgram(context, sourceOf('gorm.go'), GO_MODULES)],
+});
 
 export const APPLICATIONS: readonly Row[] = [
   {
@@ -146,12 +134,7 @@ export const APPLICATIONS: readonly Row[] = [
     title: 'SQLAlchemy',
     driver: 'sqlalchemy',
     toolchains: [PYTHON],
-    install: python('alchemy.py', [
-      'SQLAlchemy==2.1.10',
-      'alembic==1.20.1',
-      'PyMySQL==1.1.2',
-      'cryptography==46.0.7',
-    ]),
+    install: python('alchemy.py', ['SQLAlchemy==2.1.10', 'alembic==1.20.1', ...PYMYSQL]),
   },
   {
     id: 'hibernate',

@@ -1,33 +1,22 @@
 import { randomUUID } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createPool } from 'mysql2/promise';
-import { programPath } from '../../../common/paths.ts';
 import { run } from '../../../common/system/run.ts';
 import { Child, type Launch } from '../../../drills/gateway/child.ts';
 import { variablesOf, type Account } from '../../../drills/gateway/database.ts';
-import {
-  installed,
-  JDK,
-  MAVEN,
-  PYTHON,
-  pythonPackages,
-} from '../../../drills/gateway/toolchains.ts';
+import { JDK, MAVEN, PYMYSQL, PYTHON, pythonPackages } from '../../../drills/gateway/toolchains.ts';
+import { sourceOf } from '../application.ts';
+import { buildJava } from '../java.ts';
 import type { Client, Database, Row, Totals, Workload } from '../row.ts';
 
-const PACKAGES = ['mysql-replication==1.0.17', 'PyMySQL==1.1.2', 'cryptography==46.0.7'];
+const PACKAGES = ['mysql-replication==1.0.17', ...PYMYSQL];
 const PRINT_VERSION = "import importlib.metadata as m; print(m.version('mysql-replication'))";
-const MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
-const JAVA = ['java', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error'];
+const LOG_ONLY_ERRORS = '-Dorg.slf4j.simpleLogger.defaultLogLevel=error';
 
 const WRITERS = 4;
 const PAUSE_MS = 20;
 const CATCH_UP_MS = 120_000;
-
-const source = (name: string): string =>
-  programPath(`testing/compatibility/applications/cdc/${name}`);
 
 /** Runs writers that insert tokens, and a CDC consumer that prints each token it receives. */
 class Capture implements Workload {
@@ -131,17 +120,7 @@ export const CHANGE_DATA_CAPTURE: readonly Row[] = [
     title: 'Debezium Engine',
     toolchains: [JDK, MAVEN],
     install: async (context) => {
-      const files = [source('pom.xml'), source('Consumer.java')];
-      const directory = await installed(context, {
-        title: 'Debezium',
-        commands: [
-          ['cp', ...files, '.'],
-          ['mvn', '--batch-mode', MAVEN_COPY, '-DoutputDirectory=.'],
-          ['javac', '--release', '17', '-proc:none', '-cp', '*', 'Consumer.java'],
-        ],
-        inputs: files.map((file) => readFileSync(file, 'utf8')).join(''),
-      });
-      const argv = [...JAVA, '-cp', `${directory}:${join(directory, '*')}`, 'Consumer'];
+      const { argv } = await buildJava(context, 'Debezium', 'cdc', LOG_ONLY_ERRORS);
       return clientOf((await run([...argv, '--version'])).stdout, { argv });
     },
   },
@@ -153,7 +132,7 @@ export const CHANGE_DATA_CAPTURE: readonly Row[] = [
     install: async (context) => {
       const env = await pythonPackages(context, PACKAGES);
       const { stdout } = await run(['python3', '-c', PRINT_VERSION], { env });
-      return clientOf(stdout, { argv: ['python3', source('consumer.py')], env });
+      return clientOf(stdout, { argv: ['python3', sourceOf('cdc/consumer.py')], env });
     },
   },
 ];

@@ -4,7 +4,7 @@ import { median } from '../../../common/values/median.ts';
 interface Benchmark {
   readonly runs: number;
   /** How much the fault may add to the baseline's write gap. */
-  readonly limitMs: number | null;
+  readonly limitMs: number | undefined;
   /** Without this limit, a regression that stalls all writes would raise the other one. */
   readonly maxBaselineMs: number;
   /** Runs the load without a fault, and returns its longest write gap in milliseconds. */
@@ -20,7 +20,7 @@ interface Benchmark {
  */
 export async function benchmark(plan: Benchmark): Promise<string> {
   const { runs, limitMs, maxBaselineMs } = plan;
-  assert.ok(limitMs !== null, 'A benchmark requires a drill with longestWriteGapMs.');
+  assert.ok(limitMs !== undefined, 'A benchmark requires a drill with longestWriteGapMs.');
   const [baselines, gaps]: [number[], number[]] = [[], []];
   for (let run = 0; run < runs; run += 1) {
     baselines.push(await plan.baseline());

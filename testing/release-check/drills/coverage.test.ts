@@ -76,6 +76,6 @@ test('each row names a drill, and each benchmark has a limit', () => {
   for (const row of DRILLS) {
     const { bounds } =
       row.place === 'local' ? localScenarioOf(row) : scenarioOf(row, CLUSTER_SCENARIOS);
-    if (row.kind === 'benchmark') assert.notEqual(bounds.longestWriteGapMs, null, row.name);
+    if (row.kind === 'benchmark') assert.notEqual(bounds.longestWriteGapMs, undefined, row.name);
   }
 });

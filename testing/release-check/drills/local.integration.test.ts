@@ -17,7 +17,6 @@ import { missingForPreload } from '../../../drills/harness/preload.ts';
 import { runOne, RUNS_FOR_MEDIAN } from '../../../drills/main.ts';
 import { details, isPassed } from '../../../drills/results.ts';
 import { withoutTimeLimits, type Scenario } from '../../../drills/scenario.ts';
-import { Clocks } from '../../../drills/stack/clocks.ts';
 import { missingForQuota } from '../../../drills/stack/cpu-quota.ts';
 import { OwnStages } from '../../../drills/stages.ts';
 import { judgeMedians, type Verdict } from '../../../drills/verdict.ts';
@@ -37,7 +36,7 @@ after(production.end);
 
 async function missingFor({ name, needs }: Scenario): Promise<string | undefined> {
   if (needs === 'disks') return Disks.missingPrerequisite();
-  if (needs === 'clocks') return Clocks.missingPrerequisite();
+  if (needs === 'clocks') return missingForPreload();
   if (needs === 'virtual IP' && spawnSync('unshare', ['-Urn', 'true']).status !== 0)
     return 'unprivileged user namespaces';
   if (name.startsWith('cpu-shortage')) return missingForQuota();

@@ -4,7 +4,7 @@ import java.util.Properties;
 import org.apache.kafka.connect.data.Struct;
 
 /** Prints the token of each row of the snapshot and of the stream. It exits at the first error. */
-public class Consumer {
+public class App {
   public static void main(String[] args) {
     if (args.length > 0) {
       System.out.println(io.debezium.connector.mysql.Module.version());
