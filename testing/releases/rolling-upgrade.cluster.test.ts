@@ -4,8 +4,8 @@ import { removeNamespace } from '../../charts-ts/testing/namespace.ts';
 import { backupSecret, startS3Pod } from '../../data/backup/testing/s3-pod.ts';
 import { NEEDS_HELM, Release } from '../helm/fixtures.ts';
 import { slowTest } from '../tiers.ts';
-import { checkDroppedTable, untilFirstBackup } from './fixtures/backups.ts';
-import { DEFAULT_BACKUPS, IMAGE, Installation, MYSQL_ONLY } from './fixtures/installation.ts';
+import { checkDroppedTable, untilFirstBackup } from '../kubernetes/fixtures/backups.ts';
+import { DEFAULT_BACKUPS, IMAGE, Installation, MYSQL_ONLY } from '../kubernetes/fixtures/installation.ts';
 
 /* HOLDFAST_PREVIOUS is a checkout of release 0.6.0, and HOLDFAST_PREVIOUS_IMAGE its image. */
 const { HOLDFAST_PREVIOUS: previous = '', HOLDFAST_PREVIOUS_IMAGE: image = '' } = process.env;

@@ -10,9 +10,9 @@ import type { Secrets } from '../../platform/maintenance/installation.ts';
 import { withoutNext, withPublished } from '../../platform/maintenance/passwords/secrets.ts';
 import { startLoad } from '../../service/testing/load.ts';
 import { slowTest } from '../tiers.ts';
-import { Application } from './fixtures/application.ts';
-import { Installation, URLS } from './fixtures/installation.ts';
-import { asRoot, assertOnlyTls } from './fixtures/tls.ts';
+import { Application } from '../kubernetes/fixtures/application.ts';
+import { Installation, URLS } from '../kubernetes/fixtures/installation.ts';
+import { asRoot, assertOnlyTls } from '../kubernetes/fixtures/tls.ts';
 
 /*
  * HOLDFAST_PREVIOUS is a checkout of release 0.2.0 or 0.3.0 with its packages installed, and
