@@ -48,8 +48,5 @@ test('every container with a liveness probe may take five minutes to start, and 
 
 test('no container has a recurring exec probe', () => {
   assert.deepEqual(withExecProbe(EVERYTHING), []);
-});
-
-test('a pinned sync proxy, which may be too old to serve readiness, is not probed for it', () => {
-  assert.deepEqual(withExecProbe({ 'images.syncProxy': 'app:1' }), ['mysql']);
+  assert.deepEqual(withExecProbe({ 'images.syncProxy': 'app:1' }), []);
 });

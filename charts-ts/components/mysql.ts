@@ -61,7 +61,7 @@ import {
   variable,
 } from '../pods.ts';
 import { identityOf, restoring } from './backup.ts';
-import { readinessAccess, readinessProbe, readinessVolumes } from './mysql-readiness.ts';
+import { READINESS_MOUNT, READINESS_PROBE, READINESS_VARIABLES, READINESS_VOLUME } from './mysql-readiness.ts';
 import { SYNC_PROXY_VOLUME, syncProxyAlias, syncProxyContainer } from './sync-proxy.ts';
 
 /** The UID of the mysql user in the MySQL image. The Dockerfile has a compile cache for it. */
@@ -165,7 +165,7 @@ export const mysqlFiles = (settings: Settings): Record<string, string> => ({
   'mysql-files.sh': shared('files.sh'),
   'mysql-prestop.sh': script('mysql-prestop.sh'),
   'mysql-readiness.sh': script('mysql-readiness.sh'),
-  'mysql-ready.sh': script('mysql-ready.sh'),
+  'mysql-ready.sh': readFileSync(join(ROOT, 'common/upgrades/mysql-ready.sh'), 'utf8'),
   'mysql-reserve.sh': shared('reserve.sh'),
   'mysql-rewind.sh': shared('rewind.sh'),
   'mysql.sh': script('mysql.sh'),
@@ -210,7 +210,7 @@ const containerOf = (settings: Settings): V1Container => ({
   env: [
     ...environmentOf(settings),
     variable('WARM_UP_SECONDS', settings.mysql.warmUpSeconds),
-    ...readinessAccess(settings, 'write').env,
+    ...READINESS_VARIABLES,
     ...optionsOf(settings),
   ],
   ports: [
@@ -218,7 +218,7 @@ const containerOf = (settings: Settings): V1Container => ({
     { name: 'mysql-admin', containerPort: PORTS.mysqlAdmin },
   ],
   // No liveness probe: it would kill a member during crash recovery or a re-seed.
-  readinessProbe: readinessProbe(settings),
+  readinessProbe: READINESS_PROBE,
   lifecycle: { preStop: { exec: { command: ['sh', `${SETTINGS_PATH}/mysql-prestop.sh`] } } },
   volumeMounts: [
     DATA_MOUNT,
@@ -227,7 +227,7 @@ const containerOf = (settings: Settings): V1Container => ({
     SETTINGS_MOUNT,
     PASSWORDS_MOUNT,
     CERTIFICATE_MOUNT,
-    ...readinessAccess(settings, 'write').mounts,
+    READINESS_MOUNT,
   ],
 });
 
@@ -251,7 +251,7 @@ function podOf(settings: Settings, ofFirstShard?: Settings['restore']): V1PodSpe
       scratch('run', '1Mi', 'Memory'),
       scratch('tmp', '1Gi'),
       SYNC_PROXY_VOLUME,
-      ...readinessVolumes(settings),
+      READINESS_VOLUME,
       ...volumes,
     ],
   };

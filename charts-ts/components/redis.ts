@@ -24,6 +24,7 @@ import {
   sentinelTimeouts,
   sharedRedis,
 } from '../../common/servers/redis/settings.ts';
+import { REDIS_CLAIM } from '../../common/upgrades/redis-claims.ts';
 import {
   HEADLESS,
   checksum,
@@ -237,10 +238,8 @@ export const redis = (settings: Settings): readonly Manifest[] => [
   disruptionBudget('redis'),
   disruptionBudget('sentinel'),
   statefulSet('redis', settings, {
-    // Redis does not use these volume claims. They remain because releases up to 0.2.0 created
-    // them, and volumeClaimTemplates cannot be changed.
     ...(settings.create.redisClaims && {
-      volumeClaimTemplates: [claim('sentinel', 'redis', settings.redis.storage)],
+      volumeClaimTemplates: [claim(REDIS_CLAIM, 'redis', settings.redis.storage)],
     }),
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain', whenScaled: 'Delete' },
   }),

@@ -17,7 +17,7 @@ import {
   variable,
 } from '../pods.ts';
 import type { Plain } from './access.ts';
-import { readinessAccess } from './mysql-readiness.ts';
+import { READINESS_MOUNT, READINESS_VARIABLES } from './mysql-readiness.ts';
 
 /* The sync proxy in each MySQL pod. See docs/internals/durability.md. */
 
@@ -82,7 +82,7 @@ export const syncProxyContainer = (
       variable('MYSQL_DATA_DIRECTORY', `${data.mountPath}/data`),
       variable('SYNC_PROXY_STATE_FILE', `${STATE_PATH}/failed-syncs.json`),
       variable('SYNC_PROXY_PORT', PORTS.syncProxy),
-      ...readinessAccess(settings, 'read').env,
+      ...READINESS_VARIABLES,
     ],
   ),
   ports: [{ name: SYNC_PROXY, containerPort: PORTS.syncProxy }],
@@ -92,6 +92,6 @@ export const syncProxyContainer = (
   volumeMounts: [
     { ...data, readOnly: true },
     { name: SYNC_PROXY_VOLUME.name, mountPath: STATE_PATH },
-    ...readinessAccess(settings, 'read').mounts,
+    { ...READINESS_MOUNT, readOnly: true },
   ],
 });

@@ -47,11 +47,6 @@ export const ANNOTATIONS = {
   /** A workload's configured replica count. The operator scales the workload when this changes. */
   initialReplicas: 'holdfast/initial-replicas',
   /**
-   * Release 0.1.0 set this annotation on a Deployment to record that the initial replica count was
-   * applied. Newer operators keep that record in a ConfigMap.
-   */
-  scaled: 'holdfast/scaled',
-  /**
    * An administrator sets this to `yes` on a MySQL pod whose node is lost, to allow replacing the
    * pod and its PersistentVolumeClaim.
    */

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 
 /**
  * Lists a gateway's sessions, on its metrics port. It serves only loopback clients that send
- * {@link sessionsToken} as `authorization: Bearer …`. Releases up to 0.4.0 respond with 404.
+ * {@link sessionsToken} as `authorization: Bearer …`.
  */
 export const SESSIONS_PATH = '/sessions';
 

@@ -1,6 +1,5 @@
-# Checks a MySQL pod's readiness once, with a login of its own. This is the exec probe of pods whose
-# sync proxy may be unable to serve the result: those with a pinned image, and those of releases up
-# to 0.5.0, which run this script during an upgrade.
+# Checks a MySQL pod's readiness once, with a login of its own. This is the exec probe of 0.6.0's pods
+# with a pinned images.syncProxy. They read it from the new ConfigMap during a rolling upgrade.
 . /etc/holdfast/mysql-client.sh
 . /etc/holdfast/mysql-readiness.sh
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { planOwnership } from '../../operator/kubernetes/secrets/ownership.ts';
+import { planOwnership } from './secret-metadata.ts';
 
 const values = { root: 'correct-horse-battery', short: 'a' };
 const PROTECTED = {

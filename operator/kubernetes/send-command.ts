@@ -5,7 +5,6 @@ import { Api, defaultKubeConfig, pathsOf } from '../../common/kubernetes-client/
 import { USERS } from '../../common/names.ts';
 import { ask } from '../../common/system/http.ts';
 import { EXIT } from '../../common/terminal/command.ts';
-import { formatResponse, requestFor, USAGE } from './order-aliases.ts';
 import { readSecret } from './secrets/secret.ts';
 
 /*
@@ -28,53 +27,25 @@ async function password(): Promise<string> {
   return (await readSecret(new Api(defaultKubeConfig()), path))?.values[USERS.operator] ?? '';
 }
 
-/**
- * Sends a request to the operator in this pod, prints the response, and returns whether it
- * succeeded.
- * @param format turns the JSON response into the output
- */
-async function send(
-  path: string,
-  body?: string,
-  format = (json: string) => json,
-): Promise<boolean> {
-  const port = Number(process.env['OPERATOR_PORT'] ?? PORTS.operator);
-  const url = `http://127.0.0.1:${port}`;
-  try {
-    const request = {
-      method: path === '/status' ? 'GET' : 'POST',
-      path,
-      headers: { authorization: `Bearer ${operatorToken(await password())}` },
-      ...(body === undefined ? {} : { body }),
-    } as const;
-    // Not fetch, which times out after five minutes.
-    const timeoutMs = path === OPERATOR_API.keepData ? NO_TIMEOUT_MS : TIMEOUT_MS;
-    const response = await ask(port, request, AbortSignal.timeout(timeoutMs));
-    process.stdout.write(`${format(response.body)}\n`);
-    return response.status < 300;
-  } catch (error) {
-    const { message, cause = { message } } = error as Error & { readonly cause?: Error };
-    process.stderr.write(
-      `The request to the operator at ${url} failed: ${cause.message}. Check the status ` +
-        'before you retry: npx holdfast --target kubernetes status.\n',
-    );
-    process.exitCode = EXIT.failed;
-    return false;
-  }
-}
-
-const args = process.argv.slice(2);
-const [path = '/status', body] = args;
-const alias = requestFor(args);
-if (path.startsWith('/')) {
+const [path = '/status', body] = process.argv.slice(2);
+const port = Number(process.env['OPERATOR_PORT'] ?? PORTS.operator);
+try {
+  const request = {
+    method: path === '/status' ? 'GET' : 'POST',
+    path,
+    headers: { authorization: `Bearer ${operatorToken(await password())}` },
+    ...(body === undefined ? {} : { body }),
+  } as const;
+  // Not fetch, which times out after five minutes.
+  const timeoutMs = path === OPERATOR_API.keepData ? NO_TIMEOUT_MS : TIMEOUT_MS;
+  const response = await ask(port, request, AbortSignal.timeout(timeoutMs));
   // Exit with 0 even if the operator refuses: the caller reads the refusal from the JSON.
-  await send(path, body);
-} else if (alias === undefined) {
-  process.stderr.write(USAGE);
-  process.exitCode = EXIT.usage;
-} else {
+  process.stdout.write(`${response.body}\n`);
+} catch (error) {
+  const { message, cause = { message } } = error as Error & { readonly cause?: Error };
   process.stderr.write(
-    `Warning: "send-command.ts ${path}" is deprecated. Use "npx holdfast --target kubernetes ${path}".\n`,
+    `The request to the operator at http://127.0.0.1:${port} failed: ${cause.message}. Check the ` +
+      'status before you retry: npx holdfast --target kubernetes status.\n',
   );
-  if (!(await send(alias[0], alias[1], formatResponse))) process.exitCode = EXIT.failed;
+  process.exitCode = EXIT.failed;
 }

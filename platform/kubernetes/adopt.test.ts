@@ -80,11 +80,11 @@ test('the MySQL image is the live one, not the recorded one', async () => {
 test('refuses no installation, another release and the virtual IP', async () => {
   await assert.rejects(adoptableSettings(installedWith({}, () => '[]')), { code: 'NOT_RUNNING' });
   const older = installedWith({}, (json) =>
-    json.replace(/"version":"[\d.]+"/, '"version":"0.3.0"'),
+    json.replace(/"version":"[\d.]+"/, '"version":"0.0.1"'),
   );
   await assert.rejects(
     adoptableSettings(older),
-    /Cannot adopt .* other manifests, of 0\.3\.0\. Apply/,
+    /Cannot adopt .* other manifests, of 0\.0\.1\. Apply/,
   );
   const virtualIp = installedWith({ 'edge.virtualIp': { enabled: true, address: '192.0.2.1' } });
   await assert.rejects(adoptableSettings(virtualIp), /does not support edge\.virtualIp/);

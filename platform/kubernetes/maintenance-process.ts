@@ -3,7 +3,7 @@
  *
  * While it holds the Lease (installation/lease.ts), it runs the reconciler (platform/maintenance/) with the
  * Kubernetes adapter (installation/), reconciles the Secrets of shards and databases
- * (kubernetes/installation/secret-loops.ts), and supervises the follower of a migration (data/migrate/). At rest, these loops
+ * (installation/secret-loops.ts), and supervises the follower of a migration (data/migrate/). At rest, these loops
  * sleep until an object changes (installation/watches.ts).
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';

@@ -1,4 +1,4 @@
-import type { V1Deployment, V1Node, V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
+import type { V1ContainerStatus, V1Deployment, V1Node, V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
 import { LABELS } from '../../common/deployment/kubernetes.ts';
 import type { Pod, Stored } from '../../common/kubernetes-client/resources.ts';
 
@@ -28,6 +28,19 @@ export const isOver = ({ status }: Pod): boolean =>
   status.phase === 'Succeeded' || status.phase === 'Failed';
 
 export const isEnding = ({ metadata }: Pod): boolean => metadata.deletionTimestamp !== undefined;
+
+/** How a container's current run ended, or else its previous one. */
+export const lastExitOf = ({ state, lastState }: V1ContainerStatus) =>
+  state?.terminated ?? lastState?.terminated;
+
+export const wasOomKilled = (container: V1ContainerStatus): boolean =>
+  lastExitOf(container)?.reason === 'OOMKilled';
+
+/** The statuses of a pod's init containers and containers. */
+export const containersOf = ({ status }: Pod): readonly V1ContainerStatus[] => [
+  ...(status.initContainerStatuses ?? []),
+  ...(status.containerStatuses ?? []),
+];
 
 /** A one-word summary of the pod's state. */
 export const stateOf = (pod: Pod): string => {

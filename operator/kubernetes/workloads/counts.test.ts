@@ -2,14 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { changedSetting, planCount } from './counts.ts';
 
-const web = (setting: string | undefined, replicas = 1, more = {}) => ({
+const web = (setting: string | undefined, replicas = 1) => ({
   metadata: {
     name: 'web',
     uid: 'u1',
     resourceVersion: '1',
     annotations: {
       ...(setting !== undefined && { 'holdfast/initial-replicas': setting }),
-      ...more,
     },
   },
   spec: { replicas },
@@ -38,8 +37,7 @@ test('the operator scales a workload when its configured replica count changes f
   assert.equal(planCount(web('0', 3), entries)?.replicas, 0);
 });
 
-test('the operator keeps the replica count of a workload that was already scaled by holdfast 0.1.0 or 0.2.0', () => {
-  assert.deepEqual(planCount(web('3', 1, { 'holdfast/scaled': 'yes' }), {}), { entries });
+test('the operator keeps the replica count of a workload whose record lacks the setting', () => {
   assert.deepEqual(planCount(web('3'), { 'web-scaled': 'u1' }), { entries });
 });
 

@@ -69,12 +69,8 @@ export function planCount(workload: Scalable, recorded: Entries): CountPlan | un
   if (applied === setting || changedSetting(workload, recorded) !== undefined) return undefined;
   const entries = { [`${name}-scaled`]: uid, [settingKey(name)]: setting };
   // If the operator has no record of applying the replica setting, do not override a workload that
-  // was already scaled. The workload's count was set by an administrator, or by an earlier holdfast
-  // release that kept no such record.
-  const hasCount =
-    isKnown ||
-    annotations[ANNOTATIONS.scaled] !== undefined ||
-    replicasOf(workload) !== DEFAULT_REPLICAS;
+  // an administrator has already scaled.
+  const hasCount = isKnown || replicasOf(workload) !== DEFAULT_REPLICAS;
   return applied === undefined && hasCount ? { entries } : { replicas: Number(setting), entries };
 }
 

@@ -10,14 +10,12 @@ import { secretValues } from '../objects.ts';
 
 /**
  * Reads the CA certificate and the server name that verify a member behind a forwarded port.
- * @returns undefined for release 0.1.0, whose members mount no certificate
  * @throws Problem
  */
-export async function memberTls(kube: Kube): Promise<TlsPeer | undefined> {
+export async function memberTls(kube: Kube): Promise<TlsPeer> {
   const { spec } = await kube.get('statefulSets', WORKLOADS.mysql);
   const volume = spec.template.spec?.volumes?.find(({ name }) => name === 'certificate');
-  const secret = volume?.secret?.secretName;
-  if (secret === undefined) return undefined;
+  const secret = volume?.secret?.secretName ?? CERTIFICATE_SECRET.name;
   const ca = secretValues((await kube.get('secrets', secret)).data)[CERTIFICATE_SECRET.ca] ?? '';
   if (ca === '') {
     throw new Problem(

@@ -8,7 +8,7 @@ import {
 } from '../../../operator/kubernetes/workloads/counts.ts';
 import { describeOperation } from '../../maintenance/record.ts';
 import { upgradeIn } from '../installation/releases.ts';
-import { componentOf, isEnding } from '../objects.ts';
+import { componentOf, containersOf, isEnding } from '../objects.ts';
 import type { Health } from './health.ts';
 import {
   configMapIn,
@@ -29,10 +29,9 @@ const FOLLOW_UPS = new Set(['scale', 'shards']);
 const STARTING = new Set(['ContainerCreating', 'PodInitializing']);
 
 export function podProblem(pod: Pod): string | undefined {
-  const { conditions, initContainerStatuses = [], containerStatuses = [] } = pod.status;
   const { reason, message = '' } =
-    conditions?.find((one) => one.reason === 'Unschedulable') ??
-    [...initContainerStatuses, ...containerStatuses]
+    pod.status.conditions?.find((one) => one.reason === 'Unschedulable') ??
+    containersOf(pod)
       .map(({ state }) => state?.waiting)
       .find((one) => one?.reason !== undefined && !STARTING.has(one.reason)) ??
     {};

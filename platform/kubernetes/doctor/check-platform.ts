@@ -67,22 +67,15 @@ export function checkOpenShift(
   );
 }
 
-const variableOf = (workload: Workload | undefined, name: string) =>
-  workload?.spec.template.spec.containers[0]?.env?.find((one) => one.name === name);
+const variableOf = (workload: Workload, name: string) =>
+  workload.spec.template.spec.containers[0]?.env?.find((one) => one.name === name);
 
 /** Checks the cluster's primary address family, which is read from the API server's endpoints. */
 export function checkIpFamily(
-  operator: Workload | undefined,
-  { addressType }: V1EndpointSlice,
+{ addressType }: V1EndpointSlice,
 ): Finding {
   if (addressType !== 'IPv6')
     return ok('ip-family', `The primary address family is ${addressType}.`);
-  // Pods choose the address family to listen on from POD_IP. Manifests older than 0.3.0 do not set
-  // that variable, so their pods listen only on IPv4.
-  if (variableOf(operator, 'POD_IP') === undefined) {
-    const cause = 'The cluster uses IPv6, and these pods listen only on IPv4, so no probe passes.';
-    return error('ip-family', cause, 'Apply the manifests or the Helm chart of this release.');
-  }
   return warning(
     'ip-family',
     'The cluster uses IPv6. holdfast listens on it, but has not been tested on such a cluster.',

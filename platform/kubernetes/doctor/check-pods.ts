@@ -1,6 +1,7 @@
-import type { CoreV1Event, V1ContainerStatus, V1Pod } from '@kubernetes/client-node';
-import { LABELS, SYNC_PROXY, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import type { CoreV1Event, V1ContainerStatus } from '@kubernetes/client-node';
+import { SYNC_PROXY, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { error, orOk, sentence, warning, type Finding } from '../../doctor/finding.ts';
+import { componentOf, containersOf, has, isEnding, isOver, lastExitOf, wasOomKilled, type Pod } from '../objects.ts';
 import { resourcesSetting } from './check-capacity.ts';
 import { lastEvent, listed, nameOf } from './objects.ts';
 
@@ -41,22 +42,11 @@ const IMAGES: Readonly<Record<string, string>> = {
   'copy-restic': 'restic',
 };
 
-const componentOf = ({ metadata }: V1Pod): string => metadata?.labels?.[LABELS.component] ?? '';
-const isOver = ({ status }: V1Pod): boolean =>
-  ['Succeeded', 'Failed'].includes(status?.phase ?? '');
-const conditionOf = ({ status }: V1Pod, type: string) =>
-  status?.conditions?.find((one) => one.type === type);
-const containersOf = ({ status }: V1Pod): readonly V1ContainerStatus[] => [
-  ...(status?.initContainerStatuses ?? []),
-  ...(status?.containerStatuses ?? []),
-];
-const lastExitOf = ({ state, lastState }: V1ContainerStatus) =>
-  state?.terminated ?? lastState?.terminated;
-const kubectlFor = ({ metadata }: V1Pod): string => `kubectl -n ${metadata?.namespace ?? ''}`;
+const kubectlFor = ({ metadata }: Pod): string => `kubectl -n ${metadata.namespace ?? ''}`;
 
 /** Containers that have failed, and have not been ready since. */
-export const failingContainers = (pod: V1Pod): readonly V1ContainerStatus[] =>
-  isOver(pod) || pod.metadata?.deletionTimestamp !== undefined
+export const failingContainers = (pod: Pod): readonly V1ContainerStatus[] =>
+  isOver(pod) || isEnding(pod)
     ? []
     : containersOf(pod).filter(
         (one) =>
@@ -70,8 +60,8 @@ const trouble = (kind: string, cause: string, remedy: string, level = error): Tr
   finding: level('pods', cause, remedy),
 });
 
-function unscheduled(pod: V1Pod): Trouble | undefined {
-  const condition = conditionOf(pod, 'PodScheduled');
+function unscheduled(pod: Pod): Trouble | undefined {
+  const condition = pod.status.conditions?.find(({ type }) => type === 'PodScheduled');
   if (condition?.status !== 'False') return undefined;
   const message = (condition.message ?? '').replace(
     / ?(?:no new claims to deallocate, )?preemption: .*/s,
@@ -94,7 +84,7 @@ function unscheduled(pod: V1Pod): Trouble | undefined {
   return trouble('unscheduled', sentence(`Pending: ${message}`), remedy);
 }
 
-function unpulled(pod: V1Pod, { events }: Evidence): Trouble | undefined {
+function unpulled(pod: Pod, { events }: Evidence): Trouble | undefined {
   const container = containersOf(pod).find(({ state }) =>
     PULL_FAILURES.has(state?.waiting?.reason ?? ''),
   );
@@ -118,11 +108,11 @@ function memoryRemedy(component: string, container: string): string {
   return `Raise ${setting}.memory${IMAGES[container] === 'mysql' ? ', or mysql.burstMemoryMiB for large transactions' : ''}.`;
 }
 
-function outOfMemory(pod: V1Pod): Trouble | undefined {
-  const container = containersOf(pod).find((one) => lastExitOf(one)?.reason === 'OOMKilled');
+function outOfMemory(pod: Pod): Trouble | undefined {
+  const container = containersOf(pod).find(wasOomKilled);
   if (container === undefined) return undefined;
   const { name, ready, restartCount } = container;
-  const limit = [...(pod.spec?.initContainers ?? []), ...(pod.spec?.containers ?? [])].find(
+  const limit = [...(pod.spec.initContainers ?? []), ...pod.spec.containers].find(
     (one) => one.name === name,
   )?.resources?.limits?.['memory'];
   return trouble(
@@ -133,7 +123,7 @@ function outOfMemory(pod: V1Pod): Trouble | undefined {
   );
 }
 
-function crashing(pod: V1Pod, { logs }: Evidence): Trouble | undefined {
+function crashing(pod: Pod, { logs }: Evidence): Trouble | undefined {
   const [container] = failingContainers(pod);
   if (container === undefined) return undefined;
   const { name, restartCount, state } = container;
@@ -147,8 +137,8 @@ function crashing(pod: V1Pod, { logs }: Evidence): Trouble | undefined {
   );
 }
 
-function notReady(pod: V1Pod, { events }: Evidence): Trouble | undefined {
-  if (conditionOf(pod, 'Ready')?.status === 'True') return undefined;
+function notReady(pod: Pod, { events }: Evidence): Trouble | undefined {
+  if (has(pod, 'Ready')) return undefined;
   const describe = `${kubectlFor(pod)} describe pod ${nameOf(pod)}`;
   const waiting = containersOf(pod).find(({ state }) => state?.waiting?.message !== undefined);
   const isStarted = containersOf(pod).some(({ state }) => state?.running !== undefined);
@@ -165,13 +155,13 @@ function notReady(pod: V1Pod, { events }: Evidence): Trouble | undefined {
   );
 }
 
-function troubleOf(pod: V1Pod, evidence: Evidence): Trouble | undefined {
-  if (pod.metadata?.deletionTimestamp !== undefined) {
+function troubleOf(pod: Pod, evidence: Evidence): Trouble | undefined {
+  if (isEnding(pod)) {
     const remedy =
       'Wait for it. If its node is lost, see "Replace a lost node" in docs/guides/kubernetes.md.';
     return trouble(
       'terminating',
-      `Terminating on the node ${pod.spec?.nodeName ?? '-'}.`,
+      `Terminating on the node ${pod.spec.nodeName ?? '-'}.`,
       remedy,
       warning,
     );
@@ -191,7 +181,7 @@ function troubleOf(pod: V1Pod, evidence: Evidence): Trouble | undefined {
  * Checks all pods. Pods of one workload with the same problem share a finding, which has the first
  * pod's details.
  */
-export function checkPods(all: readonly V1Pod[], evidence: Evidence): readonly Finding[] {
+export function checkPods(all: readonly Pod[], evidence: Evidence): readonly Finding[] {
   const pods = all.filter((pod) => !isOver(pod));
   const troubled = pods.flatMap((pod) => {
     const found = troubleOf(pod, evidence);

@@ -30,7 +30,7 @@ import { checkSecrets } from './check-secrets.ts';
 import { checkClaims, checkStorageClasses } from './check-storage.ts';
 import { checkWorkloads } from './check-workloads.ts';
 import { nameOf, workloadsIn } from './objects.ts';
-import type { Cluster, ClusterObservation, Installation } from './observe.ts';
+import type { Cluster, ClusterObservation, InstallationObservation } from './observe.ts';
 import { checkPermissions } from './permissions.ts';
 import { checkPrerequisites } from './prerequisites.ts';
 
@@ -69,9 +69,7 @@ function checkFit(cluster: Cluster, namespace: string): readonly Finding[] {
       checkStorageClasses(workloads, classes, claims),
     ),
     ...judged('api-server-port', apiServer, (slice) => [checkApiServerPort(objects, slice)]),
-    ...judged('ip-family', apiServer, (slice) =>
-      named(WORKLOADS.operator).map((operator) => checkIpFamily(operator, slice)),
-    ),
+    ...judged('ip-family', apiServer, (slice) => [checkIpFamily(slice)]),
     ...judged('openshift', cluster.apiGroups, (groups) => [checkOpenShift(workloads, groups)]),
     ...judged('cluster-domain', cluster.domain, (domain) =>
       named(WORKLOADS.mysql).map((mysql) => checkDomain(mysql, domain)),
@@ -85,7 +83,7 @@ function checkFit(cluster: Cluster, namespace: string): readonly Finding[] {
   ];
 }
 
-function checkInstallation(installation: Installation, { denied }: Cluster): readonly Finding[] {
+function checkInstallation(installation: InstallationObservation, { denied }: Cluster): readonly Finding[] {
   const { objects, logs } = installation;
   const workloads = workloadsIn(objects);
   const events = valueOr(installation.events, []);

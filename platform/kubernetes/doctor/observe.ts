@@ -3,7 +3,6 @@ import type {
   V1EndpointSlice,
   V1Node,
   V1PersistentVolumeClaim,
-  V1Pod,
   V1Service,
   V1StorageClass,
 } from '@kubernetes/client-node';
@@ -28,9 +27,9 @@ import { testReadsIn } from './test-reads.ts';
 /* Reads a cluster with the user's permissions. It stores nothing there, and reads no Secret's values. */
 
 /** The observations that are only available when holdfast is already installed. */
-export interface Installation {
+export interface InstallationObservation {
   readonly objects: readonly KubernetesObject[];
-  readonly pods: Observed<readonly V1Pod[]>;
+  readonly pods: Observed<readonly Pod[]>;
   readonly claims: Observed<readonly V1PersistentVolumeClaim[]>;
   /** The namespace's events of type Warning. */
   readonly events: Observed<readonly CoreV1Event[]>;
@@ -72,7 +71,7 @@ export interface Cluster {
   /** Undefined unless the Helm chart is installed in the namespace. */
   readonly management: Management | undefined;
   /** The value is undefined if holdfast is not installed in the namespace. */
-  readonly installation: Observed<Installation | undefined>;
+  readonly installation: Observed<InstallationObservation | undefined>;
 }
 
 export interface ClusterObservation {
@@ -173,7 +172,7 @@ async function absentOf(
   return needed.filter((_, index) => found[index] === undefined);
 }
 
-async function logsOf(kube: Kube, pods: readonly V1Pod[]): Promise<Installation['logs']> {
+async function logsOf(kube: Kube, pods: readonly Pod[]): Promise<InstallationObservation['logs']> {
   const logs = new Map<string, string>();
   for (const pod of pods) {
     for (const { name, state } of failingContainers(pod)) {
@@ -185,7 +184,7 @@ async function logsOf(kube: Kube, pods: readonly V1Pod[]): Promise<Installation[
   return logs;
 }
 
-async function installationIn(kube: Kube): Promise<Installation | undefined> {
+async function installationIn(kube: Kube): Promise<InstallationObservation | undefined> {
   // The API server omits `kind` from list items, so it is added here.
   const list = async (resource: Resource, kind: string): Promise<KubernetesObject[]> =>
     (await kube.list(resource, OURS)).map((object) => Object.assign(object, { kind }));

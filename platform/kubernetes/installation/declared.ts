@@ -4,11 +4,7 @@ import type { Declared } from '../../maintenance/databases/declared.ts';
 
 const { env } = process;
 
-/**
- * The maintenance reconciler's settings, read from its pod's environment. All have defaults,
- * because the manifests of release 0.3.0 run this code in sidecars that set only some of the
- * variables.
- */
+/** The maintenance reconciler's settings, read from its pod's environment. */
 export const DECLARED = {
   shards: Number(env[SHARDS_VARIABLE] ?? 1),
   databases: JSON.parse(env['DATABASES'] ?? '[]') as readonly Declared[],
@@ -21,9 +17,4 @@ export const DECLARED = {
   sharedSecrets: JSON.parse(env['SHARED_SECRETS'] ?? '[]') as readonly string[],
   /** The Secret with the CA certificate, in the namespace of each shard. */
   caSecret: env['CA_SECRET'] ?? CERTIFICATE_SECRET.name,
-  /**
-   * Reads a shard's CA certificate from an environment variable. Only the manifests of release
-   * 0.3.0 set that variable, because their sidecars lack permission to read `caSecret`.
-   */
-  caOf: (shard: number): string | undefined => env[shard === 0 ? 'MYSQL_CA' : `MYSQL_CA_${shard}`],
 } as const;

@@ -27,12 +27,12 @@ interface Round {
 
 interface Loop {
   readonly signal: AbortSignal;
-  /** Resolves when an object that the loop has read changes. Without it, the loop keeps polling. */
-  readonly untilChange?: () => Promise<void>;
+  /** Resolves when an object that the loop has read changes. */
+  readonly untilChange: () => Promise<void>;
 }
 
 /** Repeats a task until the signal aborts, and logs each result or error that is new. */
-export async function repeat(
+async function repeat(
   task: () => Promise<Round>,
   { signal, untilChange }: Loop,
 ): Promise<void> {
@@ -44,7 +44,7 @@ export async function repeat(
     if (text !== logged && text !== '') print(text);
     logged = text;
     await sleep(ROUND_MS, undefined, { signal }).catch(() => undefined);
-    if (isDone) await untilChange?.();
+    if (isDone) await untilChange();
   }
 }
 

@@ -46,7 +46,7 @@ export async function readCredentials(kube: Kube, shard: number): Promise<Values
   const values = {
     [USERS.service]: passwords[USERS.service] ?? '',
     [USERS.operator]: passwords[USERS.operator] ?? '',
-    [ca]: DECLARED.caOf(shard) ?? (await read(DECLARED.caSecret))[ca] ?? '',
+    [ca]: (await read(DECLARED.caSecret))[ca] ?? '',
   };
   if (!Object.values(values).includes('')) return values;
   throw new Error(

@@ -101,7 +101,7 @@ export class Watches {
         await this.#watch(path);
         this.#failing.delete(path);
       } catch (error) {
-        // The Role of an older release, for example, does not allow watches.
+        // Polling also works if the Role or a proxy does not allow watches.
         if (this.#failing.size === 0 && !signal.aborted)
           this.#log(`Polling until a watch succeeds. ${(error as Error).message}`);
         this.#failing.add(path);

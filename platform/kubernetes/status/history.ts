@@ -38,7 +38,7 @@ export async function kubernetesHistory(kube: Kube, query: HistoryQuery = {}): P
       storedHistory(kube.in(shardNamespace(kube.namespace, shard))).catch((error: Error) => error),
     ),
   );
-  const absent = new Error('it does not exist. Operators up to 0.4.0 record no history.');
+  const absent = new Error('it does not exist. An operator creates it for its first event.');
   const parts = [first, ...others].map((content = absent, shard) => ({
     name: `the ConfigMap ${shardNamespace(kube.namespace, shard)}/${HISTORY_CONFIG_MAP.name}`,
     shard,

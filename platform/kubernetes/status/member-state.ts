@@ -1,5 +1,6 @@
 import type { V1ContainerStatus } from '@kubernetes/client-node';
 import type { ProcessStatus } from '../../status/process.ts';
+import { wasOomKilled } from '../objects.ts';
 import { findScript, SERVERS } from './processes.ts';
 
 /** The pod's entrypoint (charts-ts/scripts/mysql.sh) writes both files. The log has only the latest run. */
@@ -48,10 +49,7 @@ export function memberStateIn(output: string): Pick<ProcessStatus, 'problem' | '
 export function oomProblemOf(
   containers: readonly V1ContainerStatus[] = [],
 ): Pick<ProcessStatus, 'problem'> {
-  const killed = containers.find(
-    ({ ready, state, lastState }) =>
-      !ready && (state?.terminated ?? lastState?.terminated)?.reason === 'OOMKilled',
-  );
+  const killed = containers.find((one) => !one.ready && wasOomKilled(one));
   if (killed === undefined) return {};
   return {
     problem: `ran out of memory: its container ${killed.name} was OOM-killed. holdfast doctor names the setting to raise.`,
