@@ -10,7 +10,10 @@ import { httpProbe, scratch, variable } from '../pods.ts';
 
 /** A volume of its own, because mysqld's other directories contain passwords. */
 export const READINESS_VOLUME = scratch('readiness', '1Mi', 'Memory');
-export const READINESS_MOUNT = { name: READINESS_VOLUME.name, mountPath: '/run/readiness' } as const;
+export const READINESS_MOUNT = {
+  name: READINESS_VOLUME.name,
+  mountPath: '/run/readiness',
+} as const;
 
 /** The paths of that file, and of the pipe that signals mysqld's exit. */
 export const READINESS_VARIABLES = [

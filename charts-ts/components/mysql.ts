@@ -61,7 +61,12 @@ import {
   variable,
 } from '../pods.ts';
 import { identityOf, restoring } from './backup.ts';
-import { READINESS_MOUNT, READINESS_PROBE, READINESS_VARIABLES, READINESS_VOLUME } from './mysql-readiness.ts';
+import {
+  READINESS_MOUNT,
+  READINESS_PROBE,
+  READINESS_VARIABLES,
+  READINESS_VOLUME,
+} from './mysql-readiness.ts';
 import { SYNC_PROXY_VOLUME, syncProxyAlias, syncProxyContainer } from './sync-proxy.ts';
 
 /** The UID of the mysql user in the MySQL image. The Dockerfile has a compile cache for it. */

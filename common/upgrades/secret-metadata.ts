@@ -37,7 +37,9 @@ export function planOwnership({
   values,
   annotations,
   labels,
-}: Readonly<Record<'values' | 'annotations' | 'labels', Readonly<Record<string, string>>>>): Body | undefined {
+}: Readonly<Record<'values' | 'annotations' | 'labels', Readonly<Record<string, string>>>>):
+  | Body
+  | undefined {
   const secrets = Object.values(values)
     .filter(({ length }) => length >= SHORTEST_SECRET)
     .flatMap((value) => [value, Buffer.from(value).toString('base64')]);

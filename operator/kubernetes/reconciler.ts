@@ -86,7 +86,7 @@ export class Reconciler {
 
   /** Does each task, even if an earlier one fails. */
   async #work(): Promise<void> {
-    const { api, paths, pods, operator, trouble } = this.#options;
+    const { api, paths, pods, trouble } = this.#options;
     this.#rounds += 1;
     const replacements = pods
       .all()

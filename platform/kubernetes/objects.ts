@@ -1,4 +1,10 @@
-import type { V1ContainerStatus, V1Deployment, V1Node, V1PodSpec, V1StatefulSet } from '@kubernetes/client-node';
+import type {
+  V1ContainerStatus,
+  V1Deployment,
+  V1Node,
+  V1PodSpec,
+  V1StatefulSet,
+} from '@kubernetes/client-node';
 import { LABELS } from '../../common/deployment/kubernetes.ts';
 import type { Pod, Stored } from '../../common/kubernetes-client/resources.ts';
 

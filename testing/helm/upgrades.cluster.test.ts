@@ -7,10 +7,7 @@ import { IMAGE } from '../kubernetes/fixtures/installation.ts';
 import { slowTest } from '../tiers.ts';
 import { CHART, createNamespace, NEEDS_HELM, Release } from './fixtures.ts';
 
-/*
- * HOLDFAST_RELEASES has checkouts of a998e23a and ba9cf0ad, whose images are holdfast:COMMIT.
- * HOLDFAST_MYSQL_84_IMAGE is an image of MySQL 8.4.
- */
+/* HOLDFAST_MYSQL_84_IMAGE is an image of MySQL 8.4. */
 
 const needs = (variable) => ({
   skip: NEEDS_HELM.skip || (!process.env[variable] && `needs the setting ${variable}`),
@@ -20,8 +17,8 @@ const newNamespace = () => `holdfast-helm-${randomBytes(2).toString('hex')}`;
 const SMALL = { gateway: { replicas: 0 }, mysql: { resources: { cpu: '100m' } } };
 
 slowTest(
-  'an installation of 0.4.0 is upgraded, and then adopted without a restart',
-  needs('HOLDFAST_RELEASES'),
+  'an installation from the manifests is adopted without a restart',
+  { ...NEEDS_HELM, timeout: 1_200_000 },
   async (t) => {
     const release = new Release(newNamespace(), [
       'databaseOnly=true',
@@ -36,15 +33,9 @@ slowTest(
       'statefulset/gateway',
     ];
     await release.prepare(t);
-    await release.synth(
-      ['images.holdfast=holdfast:a998e23a'],
-      `${process.env.HOLDFAST_RELEASES}/a998e23a`,
-    );
     await release.apply();
     await release.rolledOut(...workloads);
     const application = await Application.start(t, release);
-    await release.change();
-    await release.rolledOut(...workloads);
     await release.ready();
 
     const pods = await release.podIdentities();
@@ -158,27 +149,5 @@ slowTest(
     const [, command] = await reported(/run kubectl (.*?),/);
     await release.run(command.split(' '));
     await release.waitFor('Ready');
-  },
-);
-
-slowTest(
-  'an application sees no failed statement during helm upgrade from 0.5.0',
-  needs('HOLDFAST_RELEASES'),
-  async (t) => {
-    const release = new Release(newNamespace());
-    t.after(() => release.remove());
-    const values = { gateway: { graceSeconds: 40 } };
-    const chart = `${process.env.HOLDFAST_RELEASES}/ba9cf0ad/packaging/helm`;
-    const old = JSON.stringify({ ...values, images: { holdfast: 'holdfast:ba9cf0ad' } });
-    await release.helm(['install', 'db', chart, '--create-namespace', '-f', '-'], old);
-    await release.waitFor('Ready');
-    const application = await Application.start(t, release);
-    const upgrade = async () => {
-      await release.deploy('upgrade', values);
-      await release.waitFor('Ready');
-    };
-    assert.deepEqual(await application.writeDuring(t, upgrade, 'recycle'), []);
-    const images = await release.run(['get', 'pods', '-o', 'jsonpath={..containers[*].image}']);
-    assert.ok(images.includes(IMAGE) && !images.includes('ba9cf0ad'), images);
   },
 );

@@ -99,37 +99,13 @@ async function restriction(application: Application) {
   await waitFor('the policy to admit any pod', sees('[[1]]'), 60_000);
 }
 
-/**
- * Starts the members with the grants of release 0.2.0, where the definer of the gateway's stored
- * procedures lacks TRANSACTION_GTID_TAG. Checks that the gateways wait until the members are
- * upgraded.
- */
-async function installAndUpgrade() {
-  installation.edit('20-settings.yaml', /, TRANSACTION_GTID_TAG/, '');
-  await installation.apply();
-  await installation.rolledOut('statefulset/mysql');
-  const waits = async () =>
-    (await installation.run(['logs', 'gateway-1', '-c', 'procedures'])).includes(
-      'Waiting until these members have restarted',
-    );
-  await waitFor('the init container to wait', waits, STEP.timeoutMs, 1000);
-  const ready = ['get', 'statefulset/gateway', '-o', 'jsonpath={.status.availableReplicas}'];
-  assert.equal(await installation.run(ready), '0');
-
-  await installation.change();
-  await installation.restart('statefulset/mysql');
-  await installation.rolledOut('statefulset/gateway');
-}
-
 slowTest(
   'an application on Kubernetes keeps working through the gateway during pod deletions and node drains',
   { timeout: 1_200_000 },
   async (t) => {
     await installation.prepare(t);
-    await t.test(
-      'gateways are not ready while the members have the configuration of release 0.2.0, and become ready after the upgrade',
-      installAndUpgrade,
-    );
+    await installation.apply();
+    await installation.rolledOut('statefulset/mysql', 'statefulset/gateway');
     const application = await Application.start(t, installation);
 
     await t.test(

@@ -5,11 +5,11 @@ import { startLoad } from '../../service/testing/load.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import { slowTest } from '../tiers.ts';
 import { Installation, URLS } from './fixtures/installation.ts';
+import { LOAD } from './fixtures/stored-writes.ts';
 import { assertOnlyTls } from './fixtures/tls.ts';
 
 const NAMESPACE = 'holdfast-tls';
 const LIMIT = { timeout: 1_200_000 };
-const LOAD = { writers: 2, readers: 2, pauseMs: 100 };
 const installation = new Installation(NAMESPACE);
 
 const { holdfast } = installation;

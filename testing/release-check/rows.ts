@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ROOT } from '../../common/paths.ts';
 import { stackKeyOf } from '../../drills/stages.ts';
+import { OLDER, OLDER_CHART, PREVIOUS, type EarlierRelease } from '../releases/on-cluster.ts';
 import { suiteOf, testFiles } from '../tiers.ts';
 import { DRILLS, localScenarioOf } from './drills/selection.ts';
 import { levelOfFile, type Level } from './levels.ts';
@@ -45,24 +46,14 @@ const DRILL_ROWS: readonly Row[] = DRILLS.map((variant) => {
   return { name, level, file, stack, isAlone: kind !== 'drill' || ALONE.test(drill) };
 });
 
-/**
- * A directory with a checkout of each release, named by commit. The cluster's nodes have the
- * matching images, `holdfast:COMMIT`.
- */
-const RELEASES = process.env['HOLDFAST_RELEASES'];
-
-function upgradeFrom(version: string, commit: string, test = 'upgrade'): Row {
-  return {
-    name: `cluster/upgrade-from-${version}`,
-    file: `testing/kubernetes/${test}.cluster.test.ts`,
-    level: 1,
-    isAlone: true,
-    env: {
-      HOLDFAST_PREVIOUS: RELEASES === undefined ? '' : join(RELEASES, commit),
-      HOLDFAST_PREVIOUS_IMAGE: `holdfast:${commit}`,
-    },
-  };
-}
+/** .ci/namespaces provides the release that a row's name ends with. */
+const upgradeRow = (kind: string, test: string, { version }: EarlierRelease): Row => ({
+  name: `cluster/upgrade/${kind}-from-${version}`,
+  file: `testing/releases/${test}.cluster.test.ts`,
+  level: 1,
+  isAlone: true,
+  env: { HOLDFAST_RELEASE: version },
+});
 
 /** A fixed number of rounds injects the same faults on a machine of any speed. */
 const CHAOS: readonly Row[] = Object.entries({
@@ -82,11 +73,9 @@ const NAMED: readonly Row[] = [
   ...DRILL_ROWS,
   ...CHAOS,
   { name: 'local/frameworks', file: 'testing/compatibility/main.ts', level: 2, isAlone: true },
-  upgradeFrom('0.6.0', 'fde469d1', 'upgrade-backups'),
-  upgradeFrom('0.5.0', 'ba9cf0ad', 'upgrade-gateway'),
-  upgradeFrom('0.4.0', 'a998e23a', 'upgrade-gateway'),
-  upgradeFrom('0.3.0', '033fbba'),
-  upgradeFrom('0.2.0', '9b3843c'),
+  upgradeRow('manifests', 'rolling-upgrade', PREVIOUS),
+  ...[PREVIOUS, OLDER_CHART].map((from) => upgradeRow('helm', 'helm-upgrade', from)),
+  ...OLDER.map((from) => upgradeRow('volumes', 'kubernetes-volumes', from)),
   {
     name: 'zones/drill/zone-kill',
     file: 'testing/kubernetes/zones.cluster.test.ts',

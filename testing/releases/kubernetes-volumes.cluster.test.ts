@@ -1,127 +1,140 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { podNames } from '../../common/deployment/kubernetes.ts';
+import type { TestContext } from 'node:test';
+import { CERTIFICATE_SECRET } from '../../common/deployment/kubernetes.ts';
 import { signalGroup } from '../../common/system/processes.ts';
-import { startCli } from '../../drills/harness/cli.ts';
+import { startCli, stdoutOf } from '../../drills/harness/cli.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { secretStore } from '../../platform/kubernetes/installation/stores.ts';
 import type { Secrets } from '../../platform/maintenance/installation.ts';
 import { withoutNext, withPublished } from '../../platform/maintenance/passwords/secrets.ts';
 import { startLoad } from '../../service/testing/load.ts';
-import { slowTest } from '../tiers.ts';
 import { Application } from '../kubernetes/fixtures/application.ts';
 import { Installation, URLS } from '../kubernetes/fixtures/installation.ts';
-import { asRoot, assertOnlyTls } from '../kubernetes/fixtures/tls.ts';
+import { assertStored, LOAD } from '../kubernetes/fixtures/stored-writes.ts';
+import { untilProxied } from '../kubernetes/fixtures/sync-proxy.ts';
+import { assertOnlyTls } from '../kubernetes/fixtures/tls.ts';
+import { slowTest } from '../tiers.ts';
+import { NEEDS_RELEASES, OLDER, type EarlierRelease } from './on-cluster.ts';
 
 /*
- * HOLDFAST_PREVIOUS is a checkout of release 0.2.0 or 0.3.0 with its packages installed, and
- * HOLDFAST_PREVIOUS_IMAGE its image.
+ * Upgrades each release that is too old for a rolling upgrade, with the commands of
+ * docs/guides/upgrade.md. HOLDFAST_RELEASE selects one version.
  */
-const { HOLDFAST_PREVIOUS: previous = '', HOLDFAST_PREVIOUS_IMAGE: image = '' } = process.env;
-const skip =
-  previous === '' || image === ''
-    ? 'needs the settings HOLDFAST_PREVIOUS and HOLDFAST_PREVIOUS_IMAGE'
-    : false;
 
 const installation = new Installation('holdfast-upgrade');
-const WORKLOADS = [
-  'deployment/operator',
-  'deployment/maintenance',
-  'deployment/web',
-  'deployment/edge',
-  'statefulset/mysql',
-  'statefulset/redis',
-  'statefulset/sentinel',
-  'statefulset/gateway',
-];
-
-/**
- * Asserts that every member has each acknowledged write of the test load exactly once, and no
- * unacknowledged write.
- */
-async function assertStored(acknowledged: readonly string[]): Promise<void> {
-  const expected = acknowledged.toSorted();
-  const query = "SELECT address FROM holdfast.property WHERE address LIKE 'load %'";
-  assert.ok(expected.length > 0);
-  for (const pod of podNames('mysql')) {
-    const stored = async (): Promise<readonly string[]> =>
-      (await asRoot(installation, pod, query)).trimEnd().split('\n').toSorted();
-    const hasAll = async (): Promise<boolean> => (await stored()).length >= expected.length;
-    await waitFor(`all writes on ${pod}`, hasAll, 60_000, 1000);
-    assert.deepEqual(await stored(), expected, pod);
-  }
-}
 
 const passwords = async (): Promise<Secrets> => (await secretStore(installation).read()).value;
 
-/**
- * Rotates the passwords with the previous release's CLI. With release 0.2.0, the command finishes,
- * and leaks the passwords into an annotation of the Secret. With a later release, the command is
- * killed halfway, so that the maintenance reconciler must finish the rotation.
- * @returns the new passwords
- */
-async function rotateWithPrevious(): Promise<Secrets> {
-  const args = [...installation.where, 'passwords', 'change'];
-  const { child, output, ended } = startCli(args, {}, join(previous, 'cli/main.ts'));
-  // Detect release 0.2.0 by its missing gateway directory, because package.json does not
-  // distinguish 0.2.0 from 0.3.0.
-  if (!existsSync(join(previous, 'gateway'))) {
-    const { code, stderr } = await ended;
-    assert.equal(code, 0, stderr);
-    assert.deepEqual(await installation.exposing(), ['Secret/holdfast-passwords']);
-  } else {
-    await waitFor('the restarts', () => Promise.resolve(output().includes('restarting')), 300_000);
-    signalGroup(child.pid ?? assert.fail(), 'SIGKILL');
-    assert.ok('next.root' in (await passwords()));
-  }
-  return withoutNext(withPublished(await passwords()));
+/** The UID of each Secret, and the CA, if the release has one. */
+async function secretIdentities(): Promise<Record<string, string | undefined>> {
+  const secrets = await installation.list('secrets');
+  return Object.fromEntries(
+    secrets.map(({ metadata: { name, uid }, data = {} }) => [
+      name,
+      name === CERTIFICATE_SECRET.name ? `${uid} ${data[CERTIFICATE_SECRET.ca]}` : uid,
+    ]),
+  );
 }
 
-slowTest(
-  'an upgrade from an earlier release under load keeps data and passwords, and ends with TLS required',
-  { skip, timeout: 1_200_000 },
-  async (t) => {
-    await installation.prepare(t);
-    await installation.synth([`images.holdfast=${image}`], previous);
-    await installation.apply();
-    await installation.serving();
-    await assert.rejects(
-      installation.holdfast('passwords', 'change'),
-      /no maintenance reconciler.*Apply the manifests/,
-    );
-    const expected = await rotateWithPrevious();
+const changePasswords = ({ root }: EarlierRelease) =>
+  startCli([...installation.where, 'passwords', 'change'], {}, join(root, 'cli/main.ts'));
 
-    await installation.synth();
-    const end = startLoad(URLS, { writers: 2, readers: 2, pauseMs: 100 });
-    t.after(end);
-    await installation.apply();
-    await installation.rolledOut(...WORKLOADS);
-    // The old manifests set `replicas` for Redis and the new manifests do not, so the upgrade
-    // resets the replica count. Wait until the operator has restored the count.
-    const ready = ['get', 'statefulset', 'redis', 'sentinel', '-o', 'jsonpath={..readyReplicas}'];
-    await waitFor(
-      'three Redis servers and three Sentinels',
-      async () => (await installation.run(ready)) === '3 3',
-      180_000,
-      1000,
-    );
-    const isRotated = async (): Promise<boolean> => !('next.root' in (await passwords()));
-    await waitFor('the end of the password rotation', isRotated, 600_000, 1000);
-    await installation.ready();
-    const { failures, acknowledged, slowestWrite } = await end();
-    t.diagnostic(`${acknowledged.length} writes; the slowest took ${Math.round(slowestWrite)} ms`);
-    await waitFor(
-      'annotations without secrets',
-      async () => (await installation.exposing()).length === 0,
-      60_000,
-      1000,
-    );
-    assert.deepEqual(await passwords(), expected);
-    assert.deepEqual(failures, []);
-    await assertStored(acknowledged);
-    await assertOnlyTls(installation);
-    const application = await Application.start(t, installation);
-    assert.deepEqual(await application.query('SELECT CURRENT_USER()'), [['shop@%']]);
-  },
-);
+/** `passwords change` of 0.2.0 leaks the passwords into an annotation of the Secret. */
+async function leakPasswords(release: EarlierRelease): Promise<void> {
+  await stdoutOf(changePasswords(release));
+  assert.deepEqual(await installation.exposing(), ['Secret/holdfast-passwords']);
+}
+
+/** Kills the command halfway, so that the maintenance reconciler must finish the rotation. */
+async function interruptRotation(release: EarlierRelease): Promise<void> {
+  const { child, output } = changePasswords(release);
+  await waitFor('the restarts', () => Promise.resolve(output().includes('restarting')), 300_000);
+  signalGroup(child.pid ?? assert.fail(), 'SIGKILL');
+  assert.ok('next.root' in (await passwords()));
+}
+
+/** Applies this release's manifests over the running pods, which the operator refuses. */
+async function applyAnyway(): Promise<void> {
+  const members = (): Promise<string> =>
+    installation.run(['get', 'pods', 'mysql-0', 'mysql-1', '-o', 'jsonpath={..metadata.uid}']);
+  const before = await members();
+  installation.discardManifests();
+  await installation.change();
+  const events = ['get', 'events', '-l', 'holdfast/code=UPGRADE_REFUSED', '-o', 'json'];
+  await installation.until('The refusal', async () =>
+    /Refused a rolling upgrade.*holdfast uninstall/.test(await installation.run(events)),
+  );
+  await installation.until('The held member', async () => {
+    const { initContainerStatuses: [first] = [] } = (await installation.get('pods', 'mysql-2'))
+      .status;
+    return first?.state?.waiting?.message?.includes('pods-may-start') === true;
+  });
+  assert.equal(await members(), before);
+  // The old operators and the other two members still take writes.
+  for (const url of URLS) await installation.firstWrite(url);
+}
+
+/** What happens to an installation while it is under load, and then before it is stopped. */
+const CASES: Readonly<
+  Record<string, Partial<Record<'underLoad' | 'last', (release: EarlierRelease) => Promise<void>>>>
+> = {
+  '0.2.0': { last: leakPasswords },
+  '0.3.0': { last: interruptRotation },
+  // Its operator does not know the sync proxies, so a rolling upgrade could lose writes.
+  '0.4.0': { underLoad: applyAnyway },
+};
+
+async function upgrade(t: TestContext, release: EarlierRelease): Promise<void> {
+  const { underLoad, last } = CASES[release.version] ?? {};
+  await installation.prepare(t);
+  await installation.synthWith(release);
+  await installation.apply();
+  await installation.serving();
+
+  const end = startLoad(URLS, LOAD);
+  t.after(end);
+  await assert.rejects(installation.synth(), /Refused a rolling upgrade.*holdfast uninstall/);
+  await underLoad?.(release);
+  const load = await end();
+  t.diagnostic(`${load.acknowledged.length} writes; failed: ${JSON.stringify(load.failures)}`);
+  await last?.(release);
+  const expected = withoutNext(withPublished(await passwords()));
+  const [claims, secrets] = [await installation.claims(), await secretIdentities()];
+
+  await installation.holdfast('uninstall');
+  installation.discardManifests();
+  await installation.change();
+  await installation.serving();
+
+  const ready = ['get', 'statefulset', 'redis', 'sentinel', '-o', 'jsonpath={..readyReplicas}'];
+  await installation.until(
+    'Three Redis servers and three Sentinels',
+    async () => (await installation.run(ready)) === '3 3',
+  );
+  await installation.until(
+    'The end of a password rotation',
+    async () => !('next.root' in (await passwords())),
+    1000,
+    600_000,
+  );
+  await installation.ready();
+  await assertStored(installation, load);
+  assert.deepEqual(await installation.claims(), claims);
+  assert.partialDeepStrictEqual(await secretIdentities(), secrets);
+  assert.partialDeepStrictEqual(await passwords(), expected);
+  assert.deepEqual(await installation.exposing(), []);
+  await untilProxied(installation);
+  await assertOnlyTls(installation);
+  const application = await Application.start(t, installation);
+  assert.deepEqual(await application.query('SELECT CURRENT_USER()'), [['shop@%']]);
+}
+
+for (const release of OLDER) {
+  if (release.version !== (process.env['HOLDFAST_RELEASE'] ?? release.version)) continue;
+  slowTest(
+    `an installation of ${release.version} is stopped, upgraded and started, and keeps its data, volumes and Secrets`,
+    NEEDS_RELEASES,
+    (t) => upgrade(t, release),
+  );
+}

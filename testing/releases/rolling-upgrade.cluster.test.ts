@@ -1,80 +1,96 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { removeNamespace } from '../../charts-ts/testing/namespace.ts';
 import { backupSecret, startS3Pod } from '../../data/backup/testing/s3-pod.ts';
-import { NEEDS_HELM, Release } from '../helm/fixtures.ts';
-import { slowTest } from '../tiers.ts';
+import { startLoad } from '../../service/testing/load.ts';
+import { Application } from '../kubernetes/fixtures/application.ts';
 import { checkDroppedTable, untilFirstBackup } from '../kubernetes/fixtures/backups.ts';
-import { DEFAULT_BACKUPS, IMAGE, Installation, MYSQL_ONLY } from '../kubernetes/fixtures/installation.ts';
+import { DEFAULT_BACKUPS, IMAGE, Installation, URLS } from '../kubernetes/fixtures/installation.ts';
+import { assertStored, LOAD } from '../kubernetes/fixtures/stored-writes.ts';
+import { killSyncProxy, untilProxied } from '../kubernetes/fixtures/sync-proxy.ts';
+import { assertOnlyTls } from '../kubernetes/fixtures/tls.ts';
+import { slowTest } from '../tiers.ts';
+import { NEEDS_RELEASES, PREVIOUS } from './on-cluster.ts';
 
-/* HOLDFAST_PREVIOUS is a checkout of release 0.6.0, and HOLDFAST_PREVIOUS_IMAGE its image. */
-const { HOLDFAST_PREVIOUS: previous = '', HOLDFAST_PREVIOUS_IMAGE: image = '' } = process.env;
-const skip =
-  (previous === '' || image === '') &&
-  'needs the settings HOLDFAST_PREVIOUS and HOLDFAST_PREVIOUS_IMAGE';
-const OPTIONS = { skip, timeout: 1_200_000 };
-const WORKLOADS = ['deployment/operator', 'statefulset/mysql', 'statefulset/backup'];
-
-/** Each claim's name, with its UID and its volume. */
-const claimsOf = async (installation: Installation): Promise<Record<string, string>> =>
-  Object.fromEntries(
-    (await installation.list('claims')).map(({ metadata, spec }) => [
-      metadata.name,
-      `${metadata.uid} ${spec.volumeName}`,
-    ]),
-  );
+const STORE = 'holdfast-upgrade-store';
+const WORKLOADS = [
+  ...['operator', 'maintenance', 'web', 'edge'].map((name) => `deployment/${name}`),
+  ...['mysql', 'backup', 'gateway', 'redis', 'sentinel'].map((name) => `statefulset/${name}`),
+];
 
 slowTest(
-  'helm upgrade from 0.6.0 turns backups on, and replaces no volume',
-  { ...OPTIONS, skip: skip || NEEDS_HELM.skip },
+  'no request or statement fails during a rolling upgrade of the manifests',
+  NEEDS_RELEASES,
   async (t) => {
-    const release = new Release('holdfast-upgrade-built-in', [DEFAULT_BACKUPS]);
-    t.after(() => release.remove());
-    const values = { gateway: { replicas: 0 }, mysql: { resources: { cpu: '100m' } } };
-    const old = JSON.stringify({ ...values, images: { holdfast: image } });
-    const chart = join(previous, 'packaging/helm');
-    await release.helm(['install', 'db', chart, '--create-namespace', '-f', '-'], old);
-    await release.waitFor('Ready');
-    const before = await claimsOf(release);
-
-    await release.deploy('upgrade', values);
-    await release.waitFor('Ready');
-    await checkDroppedTable(release);
-    const { 'archive-backup-0': added, ...kept } = await claimsOf(release);
-    assert.ok(added);
-    assert.deepEqual(kept, before);
-  },
-);
-
-slowTest(
-  'manifests of 0.6.0 with a repository are upgraded, and change to the built-in one, on the same volumes',
-  OPTIONS,
-  async (t) => {
-    const store = 'holdfast-upgrade-store';
-    t.after(() => removeNamespace(store));
-    const settings = [...MYSQL_ONLY, `backup.repository=${await startS3Pod(store, IMAGE)}`];
-    const installation = new Installation('holdfast-upgrade-backups', settings, [backupSecret()]);
-    await installation.prepare(t);
-    await installation.synth([`images.holdfast=${image}`], previous);
-    await installation.apply();
-    await installation.rolledOut(...WORKLOADS);
-    await untilFirstBackup(installation);
-    const before = await claimsOf(installation);
-    const firstBackup = async (): Promise<unknown> =>
-      JSON.parse(await installation.holdfast('backup', 'list', '--json'))[0].copies[0].snapshot;
-    const first = await firstBackup();
+    t.after(() => removeNamespace(STORE));
+    const settings = [
+      'gateway.graceSeconds=40',
+      `backup.repository=${await startS3Pod(STORE, IMAGE)}`,
+    ];
+    const installation = new Installation('holdfast-rolling', settings, [backupSecret()]);
+    const { holdfast } = installation;
     const change = async (...changed: readonly string[]): Promise<void> => {
       await installation.change(...changed);
       await installation.rolledOut(...WORKLOADS);
-      await installation.healthy();
     };
+    const snapshots = async (): Promise<readonly unknown[]> =>
+      JSON.parse(await holdfast('backup', 'list', '--json'))[0].copies.map((one) => one.snapshot);
 
-    await change();
-    assert.equal(await firstBackup(), first);
-    await change(DEFAULT_BACKUPS);
-    await checkDroppedTable(installation);
-    await change();
-    assert.equal(await firstBackup(), first);
-    assert.deepEqual(await claimsOf(installation), before);
+    await installation.prepare(t);
+    // With a pinned proxy, the old members are probed with a script of the new ConfigMap.
+    await installation.synthWith(PREVIOUS, [`images.syncProxy=${PREVIOUS.image}`]);
+    await installation.apply();
+    await installation.serving();
+    await untilFirstBackup(installation);
+
+    // This release's CLI works with the old pods.
+    assert.match(await holdfast('status'), /healthy/);
+    assert.match(await holdfast('backup'), /was verified by a test restore/);
+    const [backups, claims] = [await snapshots(), await installation.claims()];
+
+    const application = await Application.start(t, installation);
+    const end = startLoad(URLS, LOAD);
+    t.after(end);
+    const upgrade = async (): Promise<void> => {
+      await change();
+      await untilProxied(installation);
+      await installation.ready();
+    };
+    const failed = await application.writeDuring(t, upgrade, 'recycle');
+    const load = await end();
+    t.diagnostic(
+      `${load.acknowledged.length} writes and ${load.reads} reads; the slowest write took ${Math.round(load.slowestWrite)} ms`,
+    );
+    assert.deepEqual([...failed, ...load.failures], []);
+    await assertStored(installation, load);
+    await assertOnlyTls(installation);
+    const images = await installation.run(['get', 'pods', '-o', 'jsonpath={..spec..image}']);
+    assert.ok(!images.split(' ').includes(PREVIOUS.image), images);
+    assert.partialDeepStrictEqual(await snapshots(), backups);
+
+    await t.test('none fails when the primary and a sync proxy fail afterward', async (step) => {
+      await installation.healthy();
+      const faults = async (): Promise<void> => {
+        const deleted = await installation.primary();
+        await installation.run(['delete', 'pod', deleted], { timeoutMs: 300_000 });
+        await installation.rolledOut('statefulset/mysql');
+        await untilProxied(installation);
+        assert.notEqual(await installation.primary(), deleted);
+        await killSyncProxy(installation);
+      };
+      assert.deepEqual(await application.writeDuring(step, faults), []);
+    });
+
+    await t.test(
+      'backups change to the built-in repository and back, on the same volumes',
+      async () => {
+        await change(DEFAULT_BACKUPS);
+        await installation.healthy();
+        await checkDroppedTable(installation);
+        await change();
+        await installation.healthy();
+        assert.partialDeepStrictEqual(await snapshots(), backups);
+        assert.deepEqual(await installation.claims(), claims);
+      },
+    );
   },
 );

@@ -71,9 +71,7 @@ const variableOf = (workload: Workload, name: string) =>
   workload.spec.template.spec.containers[0]?.env?.find((one) => one.name === name);
 
 /** Checks the cluster's primary address family, which is read from the API server's endpoints. */
-export function checkIpFamily(
-{ addressType }: V1EndpointSlice,
-): Finding {
+export function checkIpFamily({ addressType }: V1EndpointSlice): Finding {
   if (addressType !== 'IPv6')
     return ok('ip-family', `The primary address family is ${addressType}.`);
   return warning(

@@ -1,7 +1,16 @@
 import type { CoreV1Event, V1ContainerStatus } from '@kubernetes/client-node';
 import { SYNC_PROXY, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { error, orOk, sentence, warning, type Finding } from '../../doctor/finding.ts';
-import { componentOf, containersOf, has, isEnding, isOver, lastExitOf, wasOomKilled, type Pod } from '../objects.ts';
+import {
+  componentOf,
+  containersOf,
+  has,
+  isEnding,
+  isOver,
+  lastExitOf,
+  wasOomKilled,
+  type Pod,
+} from '../objects.ts';
 import { resourcesSetting } from './check-capacity.ts';
 import { lastEvent, listed, nameOf } from './objects.ts';
 

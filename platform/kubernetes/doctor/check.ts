@@ -83,7 +83,10 @@ function checkFit(cluster: Cluster, namespace: string): readonly Finding[] {
   ];
 }
 
-function checkInstallation(installation: InstallationObservation, { denied }: Cluster): readonly Finding[] {
+function checkInstallation(
+  installation: InstallationObservation,
+  { denied }: Cluster,
+): readonly Finding[] {
   const { objects, logs } = installation;
   const workloads = workloadsIn(objects);
   const events = valueOr(installation.events, []);

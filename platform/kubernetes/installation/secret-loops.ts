@@ -32,10 +32,7 @@ interface Loop {
 }
 
 /** Repeats a task until the signal aborts, and logs each result or error that is new. */
-async function repeat(
-  task: () => Promise<Round>,
-  { signal, untilChange }: Loop,
-): Promise<void> {
+async function repeat(task: () => Promise<Round>, { signal, untilChange }: Loop): Promise<void> {
   for (let logged = ''; !signal.aborted;) {
     const { text, isDone } = await task().catch(({ message }: Error) => ({
       text: `${message}\nIt is retried automatically.`,
