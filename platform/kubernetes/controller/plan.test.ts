@@ -24,7 +24,7 @@ test('an older controller refuses an installation that a newer one has applied',
 });
 
 test('a rolling upgrade is refused while a member of an incompatible release runs', () => {
-  const pods = [{ ...pod('mysql-0'), spec: { containers: [{ name: 'mysql' }] } }];
+  const pods = [Object.assign(pod('mysql-0'), { spec: { containers: [{ name: 'mysql' }] } })];
   const { reason, message } = planOf({}, { ...applied(), pods });
   assert.equal(reason, 'UpgradeRefused');
   assert.match(message, /helm uninstall RELEASE -n shop, npx holdfast uninstall -n shop/);
