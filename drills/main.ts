@@ -19,7 +19,7 @@ import { sharedNow } from '../dashboard/server/clock.ts';
 import { serveDashboard } from '../dashboard/server/http/server.ts';
 import { Recording } from '../dashboard/server/recording.ts';
 import { CLUSTER_LOAD, DRILL_LOAD, slowed } from './api/load/load.ts';
-import { runChaos, type Chaos } from './chaos/chaos.ts';
+import { runChaos, type ChaosResult } from './chaos/chaos.ts';
 import { runLocalChaos } from './chaos/local.ts';
 import { summaryOf } from './chaos/summary.ts';
 import { chosen, list, say, untilInterrupted } from './command.ts';
@@ -38,8 +38,8 @@ import {
   type Scenario,
 } from './scenario.ts';
 import { SCENARIOS } from './scenarios.ts';
-import { OwnStages, runningStages, type Common, type Stages } from './stages.ts';
-import { judgeMedians, limitsMedian } from './verdict.ts';
+import { OwnStages, runningStages, type SharedContext, type Stages } from './stages.ts';
+import { checkMedians, limitsMedian } from './verdict.ts';
 
 const localScenarios = ({ durability }: DrillOptions): readonly Scenario[] =>
   durability === 'received' ? RECEIVED_SCENARIOS : SCENARIOS;
@@ -110,14 +110,17 @@ export async function runDrills(options: DrillOptions, names: readonly string[])
  * Serves a live dashboard while `run` is in progress. Ctrl-C aborts the run and closes the
  * dashboard.
  */
-async function withDashboard<T>(outDir: string, run: (common: Common) => Promise<T>): Promise<T> {
+async function withDashboard<T>(
+  outDir: string,
+  run: (common: SharedContext) => Promise<T>,
+): Promise<T> {
   const common = commonFor(outDir);
   const { link, close } = await serveDashboard(0, common.recording.world);
   say(`Dashboard: ${link}`);
   return await run(common).finally(close);
 }
 
-function commonFor(outDir: string): Common {
+function commonFor(outDir: string): SharedContext {
   makeOutDir(outDir, Problem);
   const signal = untilInterrupted('The drill was interrupted.');
   return { now: sharedNow, signal, note: say, recording: new Recording() };
@@ -138,7 +141,7 @@ async function runAll<S extends DrillContext>(
       for (let run = 1; run <= options.runs; run += 1) {
         outcomes.push(await runOne({ ...scenario, bounds, load }, run, options, stages));
       }
-      complaints.push(...checkMedians(scenario.name, bounds, outcomes.slice(before)));
+      complaints.push(...checkRuns(scenario.name, bounds, outcomes.slice(before)));
     }
   } catch (error) {
     // After any error, including Ctrl-C, still report the drills that completed.
@@ -153,10 +156,10 @@ async function runAll<S extends DrillContext>(
 /** The minimum number of runs for a meaningful median. */
 export const RUNS_FOR_MEDIAN = 5;
 
-function checkMedians(name: string, bounds: Bounds, runs: readonly Outcome[]): readonly string[] {
+function checkRuns(name: string, bounds: Bounds, runs: readonly Outcome[]): readonly string[] {
   const verdicts = verdictsOf(runs);
   if (verdicts.length >= RUNS_FOR_MEDIAN)
-    return judgeMedians(bounds, verdicts).map((text) => `${name}: ${text}`);
+    return checkMedians(bounds, verdicts).map((text) => `${name}: ${text}`);
   if (limitsMedian(bounds))
     say(`Skipped: the limit on the median of ${name}, which requires --runs ${RUNS_FOR_MEDIAN}.`);
   return [];
@@ -205,14 +208,15 @@ export async function chaos(options: ChaosOptions): Promise<number> {
   return passed ? EXIT.ok : EXIT.failed;
 }
 
-async function chaosOnTarget(options: ChaosOptions): Promise<Chaos> {
+async function chaosOnTarget(options: ChaosOptions): Promise<ChaosResult> {
   const { minutes, seed, round, rounds, out: outDir, target, slack } = options;
   const healMs = HEAL_MS[options.production === true ? 'production' : target] * slack;
   const plan = { minutes, seed, round, rounds, outDir, healMs };
   if (target === 'local') {
     // The SQL checks already keep the load running before and after each fault.
     const local = { ...plan, load: DRILL_LOAD, calm: { beforeMs: 0, afterMs: 0 } };
-    const run = (common: Common): Promise<Chaos> => runLocalChaos(local, options, common);
+    const run = (common: SharedContext): Promise<ChaosResult> =>
+      runLocalChaos(local, options, common);
     // The dashboard shows only the API load.
     return await (options.sqlOnly === true ? run(commonFor(outDir)) : withDashboard(outDir, run));
   }

@@ -2,8 +2,8 @@ import type { Platform } from '../dashboard/server/platforms/platform.ts';
 import type { Recording } from '../dashboard/server/recording.ts';
 import type { EdgeFault } from '../dashboard/server/test-load.ts';
 import { WatchedStack } from '../dashboard/server/watched-stack.ts';
-import type { Notes } from './api/history/record-requests.ts';
-import { NOTHING_FOUND, type Findings } from './api/live/messages.ts';
+import type { RequestRecorder } from './api/history/record-requests.ts';
+import { NOTHING_FOUND, type CheckTotals } from './api/live/messages.ts';
 import { Traffic } from './api/live/traffic.ts';
 import type { TimedRequest } from './api/load/requests.ts';
 import type { Verdict } from './verdict.ts';
@@ -11,7 +11,7 @@ import type { Verdict } from './verdict.ts';
 const TRAFFIC_EVERY_MS = 100;
 
 /** Describes the drill run that a {@link Recorder} records. */
-interface Scene {
+interface RecordedRun {
   readonly platformFor: (edgeBroken: (fault: EdgeFault) => void) => Platform;
   /** The drill's clock, in milliseconds. */
   readonly now: () => number;
@@ -30,7 +30,7 @@ export class Recorder {
   readonly #timer: NodeJS.Timeout;
 
   /** Starts recording immediately, until {@link stop} is called. */
-  constructor(recording: Recording, { platformFor, now, title, writers }: Scene) {
+  constructor(recording: Recording, { platformFor, now, title, writers }: RecordedRun) {
     [this.#recording, this.#writers, this.#traffic] = [recording, writers, new Traffic(now)];
     const platform = platformFor((fault) => this.#traffic.edgeBroken(fault));
     this.#stack = new WatchedStack({ ...platform, faults: [], hint: '' }, (event) =>
@@ -48,7 +48,7 @@ export class Recorder {
    * Wraps the callbacks that record the request history, so that the dashboard can count the writes
    * in flight.
    */
-  notesFor(notes: Notes): Notes {
+  notesFor(notes: RequestRecorder): RequestRecorder {
     return this.#traffic.notesFor(notes);
   }
 
@@ -69,7 +69,7 @@ export class Recorder {
     this.#tellVerdict(NOTHING_FOUND);
   }
 
-  #tellVerdict(found: Findings): void {
+  #tellVerdict(found: CheckTotals): void {
     const verdict = { ...this.#traffic.counts(), writers: this.#writers, ...found };
     this.#recording.add({ kind: 'verdict', at: Date.now(), verdict });
   }

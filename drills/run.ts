@@ -2,24 +2,28 @@ import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../common/terminal/reports.ts';
 import { checkHistory } from './api/history/check.ts';
-import { textOf, type Entry } from './api/history/entry.ts';
-import { shownIn, takeNotes, type StoredProperty } from './api/history/record-requests.ts';
+import { formatHistory, type Entry } from './api/history/entry.ts';
+import {
+  observedRows,
+  recordRequests,
+  type StoredProperty,
+} from './api/history/record-requests.ts';
 import { startLoad, type Load } from './api/load/load.ts';
 import { dropFleetDatabase, FLEET_USER } from './fleet/database.ts';
 import { startBackground } from './production/background.ts';
 import { markedRows, removeRows } from './queries.ts';
 import { Recorder } from './recorder.ts';
 import type { Outcome } from './results.ts';
-import type { Calm, Damage, DrillContext, Scenario } from './scenario.ts';
+import type { QuietPeriods, FaultRecord, DrillContext, Scenario } from './scenario.ts';
 import { differences, FLEET_DATABASE, primaryOf, withSql } from './stack/table.ts';
 import { Unhealthy } from './stack/under-test.ts';
-import { judge, type Observation, type Verdict } from './verdict.ts';
+import { checkRun, type Observation, type Verdict } from './verdict.ts';
 
 /**
  * Timeout for the stack to be healthy before the fault. It may be recovering from another drill.
  */
 const HEALTHY_BEFORE_MS = 60_000;
-const CALM: Calm = { beforeMs: 3000, afterMs: 5000 };
+const CALM: QuietPeriods = { beforeMs: 3000, afterMs: 5000 };
 /** Extra wait after the recovery limit is exceeded, to report whether the stack recovers at all. */
 const GRACE_MS = 30_000;
 /** Without a recovery limit, a stack that is still unhealthy after this time counts as stuck. */
@@ -83,7 +87,7 @@ async function execute<S extends DrillContext>(
   const loadOptions = (await scenario.fitLoad?.(stage, scenario.load)) ?? scenario.load;
   const entries: Entry[] = [];
   const write = (entry: Entry): void => void entries.push(entry);
-  const notes = takeNotes(marker, now, write);
+  const notes = recordRequests(marker, now, write);
   const {
     name,
     says,
@@ -104,7 +108,7 @@ async function execute<S extends DrillContext>(
         { urls: stack.urls, marker, now, notes: recorder.notesFor(notes), onEnd },
         loadOptions,
       );
-    const struck = await strike(scenario, stage, load);
+    const observed = await injectUnderLoad(scenario, stage, load);
     recorder.stop();
     await background?.stop();
     const unequal = await differences(stack, EQUAL_MS, signal);
@@ -112,11 +116,11 @@ async function execute<S extends DrillContext>(
     const rows =
       clients === undefined ? await withSql(stack, primary, (sql) => markedRows(sql, marker)) : [];
     const inspected = await clients?.inspect();
-    const final = { time: now(), rows: inspected?.rows ?? shownIn(marker, rows) };
-    const history = checkHistory(textOf(marker, entries, final));
+    const final = { time: now(), rows: inspected?.rows ?? observedRows(marker, rows) };
+    const history = checkHistory(formatHistory(marker, entries, final));
     const beside = await background?.check(scenario.bounds, file.replace(/\.jsonl$/, '-sql$&'));
-    const verdict = judge(scenario.bounds, {
-      ...struck,
+    const verdict = checkRun(scenario.bounds, {
+      ...observed,
       history: { ...history, wrong: [...history.wrong, ...(beside?.wrong ?? [])] },
       file,
       differences: unequal,
@@ -125,7 +129,7 @@ async function execute<S extends DrillContext>(
     recorder.end(verdict, final.rows.length);
     const lines = recording.news.map((news) => ({ type: 'news', news }) as const);
     // The recording has the status's messages, which can name accounts and tables.
-    writeFileSync(file, textOf(marker, [...entries, ...lines], final), { mode: 0o600 });
+    writeFileSync(file, formatHistory(marker, [...entries, ...lines], final), { mode: 0o600 });
     return [verdict, rows];
   } finally {
     recorder.stop();
@@ -170,7 +174,7 @@ export async function removeFleetOf({ stack, own, note }: DrillContext): Promise
 type FaultResult = Pick<Observation, 'requests' | 'damage' | 'healMs' | 'unhealthy'>;
 
 /** Injects the fault under load, and waits for recovery. Always stops the load, even on error. */
-async function strike<S extends DrillContext>(
+async function injectUnderLoad<S extends DrillContext>(
   scenario: Scenario<S>,
   stage: S,
   load: Pick<Load, 'stop'>,
@@ -195,7 +199,7 @@ async function strike<S extends DrillContext>(
  */
 async function healed(
   { stack, now, signal }: DrillContext,
-  { lastMs }: Damage,
+  { lastMs }: FaultRecord,
   timeoutMs: number,
 ): Promise<Pick<FaultResult, 'healMs' | 'unhealthy'>> {
   try {

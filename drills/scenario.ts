@@ -2,7 +2,7 @@ import type { Durability } from '../common/mysql/durability.ts';
 import type { CacheLayer } from '../common/names.ts';
 import type { Recording } from '../dashboard/server/recording.ts';
 import type { EdgeFault } from '../dashboard/server/test-load.ts';
-import type { Entry, Shown } from './api/history/entry.ts';
+import type { Entry, ObservedRow } from './api/history/entry.ts';
 import type { LoadOptions } from './api/load/load.ts';
 import type { Requests, TimedRequest } from './api/load/requests.ts';
 import type { Stack } from './stack/stack.ts';
@@ -34,7 +34,7 @@ export interface Stage extends DrillContext {
 }
 
 /** The record of an injected fault. Times are milliseconds on the drill's clock. */
-export interface Damage {
+export interface FaultRecord {
   /** The fault's actions and observed effects, one sentence each. */
   readonly evidence: readonly string[];
   readonly firstMs: number;
@@ -53,7 +53,7 @@ export interface Damage {
  * itself.
  * @throws Error if the fault had no effect, which makes the run invalid
  */
-export type Fault<S extends DrillContext = Stage> = (stage: S) => Promise<Damage>;
+export type Fault<S extends DrillContext = Stage> = (stage: S) => Promise<FaultRecord>;
 
 /** Which requests may fail: none, those on connections of the nginx that was broken, or any. */
 export type AllowedFailures = 'none' | 'on the broken nginx' | 'any';
@@ -64,22 +64,22 @@ export interface Bounds {
   readonly longestWriteGapMs?: number;
   /** The limit for the median of the longest write gaps of several runs. */
   readonly medianWriteGapMs?: number;
-  /** The limit for the median of {@link Damage.outageMs} over several runs. */
+  /** The limit for the median of {@link FaultRecord.outageMs} over several runs. */
   readonly medianOutageMs?: number;
   /**
    * The maximum number of aborted transactions. It also applies without time limits, because the
    * application sees each abort as an error.
    */
   readonly aborts?: number;
-  /** The limit for {@link Damage.lockedMs}. */
+  /** The limit for {@link FaultRecord.lockedMs}. */
   readonly lockedMs?: number;
   readonly slowestRequestMs?: number;
-  /** The limit for the recovery time, from {@link Damage.lastMs} until the stack is healthy. */
+  /** The limit for the recovery time, from {@link FaultRecord.lastMs} until the stack is healthy. */
   readonly healMs?: number;
 }
 
 /** How long the load runs before and after the fault, in milliseconds. */
-export interface Calm {
+export interface QuietPeriods {
   readonly beforeMs: number;
   readonly afterMs: number;
 }
@@ -99,7 +99,7 @@ export interface Findings {
 }
 
 export interface Inspection extends Findings {
-  readonly rows: readonly Shown[];
+  readonly rows: readonly ObservedRow[];
 }
 
 /**
@@ -142,18 +142,18 @@ export interface Scenario<S extends DrillContext = Stage> {
    */
   readonly hasFleet?: boolean;
   /** How long the load runs around the fault. Default: three seconds before it, five after it. */
-  readonly calm?: Calm;
+  readonly calm?: QuietPeriods;
 }
 
 /** A drill definition that may omit the defaults, which {@link scenariosOf} fills in. */
-export type Written<S extends DrillContext = Stage> = Omit<
+export type DrillSpec<S extends DrillContext = Stage> = Omit<
   Scenario<S>,
   'bounds' | 'load' | 'needs'
 > &
   Partial<Pick<Scenario<S>, 'needs' | 'load'>> & { readonly bounds?: Partial<Bounds> };
 
 export const scenariosOf = <S extends DrillContext>(
-  written: readonly Written<S>[],
+  written: readonly DrillSpec<S>[],
   { bounds, load }: Pick<Scenario, 'bounds' | 'load'>,
 ): readonly Scenario<S>[] =>
   written.map((one) => ({

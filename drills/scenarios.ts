@@ -1,9 +1,9 @@
 import { DRILL_LOAD } from './api/load/load.ts';
 import { LOCAL_KINDS, twoAtRandom } from './chaos/faults.ts';
-import { longTransaction, storm } from './faults/clients.ts';
+import { longTransaction, connectionStorm } from './faults/clients.ts';
 import { cpuShortageDrills } from './faults/cpu-shortage.ts';
 import { THROTTLED_STACK } from './faults/cpu.ts';
-import { diverged, replicasWiped, wiped } from './faults/data.ts';
+import { replicaDiverged, replicasWiped, replicaWiped } from './faults/data.ts';
 import { errant } from './faults/errant.ts';
 import {
   killedTwice,
@@ -16,7 +16,7 @@ import { frozenWithBacklog } from './faults/lag.ts';
 import { cutOff, redisSplit, replicaCutOff, slowNetwork } from './faults/links.ts';
 import { clockAhead, clockBehind, diskFull, diskHung } from './faults/machines.ts';
 import { NO_FAULT } from './faults/no-fault.ts';
-import { everything, oneByOne } from './faults/outage.ts';
+import { killWholeStack, restartMembersInTurn } from './faults/outage.ts';
 import {
   powerCut,
   powerCutAfterCatchUp,
@@ -24,7 +24,7 @@ import {
   powerCutOf,
   powerCutRotating,
 } from './faults/power.ts';
-import { end, freeze, killAll, switchover, switchoverWith } from './faults/processes.ts';
+import { endProcess, freeze, killAll, switchover, switchoverWith } from './faults/processes.ts';
 import { syncProxiesFail } from './faults/sync-proxies.ts';
 import {
   named,
@@ -38,31 +38,31 @@ import {
 } from './faults/victims.ts';
 import { VIRTUAL_IP } from './faults/virtual-ip.ts';
 import { GATEWAY } from './gateway/scenarios.ts';
-import { NOTHING_FAILS, scenariosOf, type Scenario, type Written } from './scenario.ts';
+import { NOTHING_FAILS, scenariosOf, type Scenario, type DrillSpec } from './scenario.ts';
 import { prepareSysbench, tenFaults } from './sysbench/ten-faults.ts';
 
 /** kill -9 of one process, which its supervisor starts again. */
-const killed = (name: string): Scenario['fault'] => end(named(name), 'SIGKILL', [restarted]);
+const killed = (name: string): Scenario['fault'] => endProcess(named(name), 'SIGKILL', [restarted]);
 
 /** Four clients that write without a pause, so that a replica's backlog grows quickly. */
 const BUSY_WRITERS = { ...DRILL_LOAD, writers: 4, writePauseMs: 0 };
 
-const PROCESSES: readonly Written[] = [
+const PROCESSES: readonly DrillSpec[] = [
   {
     name: 'mysql-primary-kill',
     says: 'kill -9 of the primary; a replica is promoted, and the old primary rejoins as a replica',
-    fault: end(primary, 'SIGKILL', [primaryMoved, restarted]),
+    fault: endProcess(primary, 'SIGKILL', [primaryMoved, restarted]),
     bounds: { longestWriteGapMs: 1000, medianWriteGapMs: 250, healMs: 15_000 },
   },
   {
     name: 'mysql-replica-kill',
     says: 'kill -9 of a replica',
-    fault: end(replica, 'SIGKILL', [restarted]),
+    fault: endProcess(replica, 'SIGKILL', [restarted]),
   },
   {
     name: 'redis-master-kill',
     says: 'kill -9 of the Redis master',
-    fault: end(redisMaster, 'SIGKILL', [restarted]),
+    fault: endProcess(redisMaster, 'SIGKILL', [restarted]),
   },
   {
     name: 'redis-master-freeze',
@@ -116,11 +116,11 @@ const PROCESSES: readonly Written[] = [
   },
 ];
 
-const MEMBERS: readonly Written[] = [
+const MEMBERS: readonly DrillSpec[] = [
   {
     name: 'mysql-primary-term',
     says: 'SIGTERM is sent directly to the primary, bypassing the supervisor',
-    fault: end(primary, 'SIGTERM', [primaryMoved, restarted]),
+    fault: endProcess(primary, 'SIGTERM', [primaryMoved, restarted]),
     bounds: { longestWriteGapMs: 500 },
   },
   {
@@ -162,7 +162,7 @@ const MEMBERS: readonly Written[] = [
   {
     name: 'replica-wiped',
     says: 'a replica is killed and its data deleted',
-    fault: wiped,
+    fault: replicaWiped,
     bounds: { healMs: 60_000 },
   },
   {
@@ -180,7 +180,7 @@ const MEMBERS: readonly Written[] = [
   {
     name: 'replica-diverged',
     says: 'a direct write to a replica creates an errant transaction',
-    fault: diverged,
+    fault: replicaDiverged,
     bounds: { healMs: 60_000 },
   },
   {
@@ -199,7 +199,7 @@ const MEMBERS: readonly Written[] = [
   },
 ];
 
-const OPERATORS: readonly Written[] = [
+const OPERATORS: readonly DrillSpec[] = [
   {
     name: 'operator-paused',
     says: 'the operator is frozen for a minute in the middle of a failover',
@@ -220,7 +220,7 @@ const OPERATORS: readonly Written[] = [
   },
 ];
 
-const NETWORK: readonly Written[] = (
+const NETWORK: readonly DrillSpec[] = (
   [
     {
       name: 'acknowledgements-lost',
@@ -269,10 +269,10 @@ const NETWORK: readonly Written[] = (
       says: 'network partition between one Koa process and all Redis servers',
       fault: redisSplit(15_000),
     },
-  ] satisfies readonly Written[]
+  ] satisfies readonly DrillSpec[]
 ).map((one) => ({ ...one, needs: 'links' }));
 
-const MACHINES: readonly Written[] = [
+const MACHINES: readonly DrillSpec[] = [
   {
     name: 'disk-hung',
     says: 'disk writes hang on the primary while its replication heartbeats continue',
@@ -348,7 +348,7 @@ const MACHINES: readonly Written[] = [
   },
 ];
 
-const OTHERS: readonly Written[] = [
+const OTHERS: readonly DrillSpec[] = [
   {
     name: 'long-transaction',
     says: 'a forced switchover while a transaction with 20,000 rows is open',
@@ -368,7 +368,7 @@ const OTHERS: readonly Written[] = [
   {
     name: 'connection-storm',
     says: '2,000 clients connect to nginx at once',
-    fault: storm(2000),
+    fault: connectionStorm(2000),
     bounds: { slowestRequestMs: 10_000 },
   },
   {
@@ -382,14 +382,14 @@ const OTHERS: readonly Written[] = [
   {
     name: 'all-kill',
     says: 'kill -9 of all processes at once, including the supervisor, followed by a restart',
-    fault: everything,
+    fault: killWholeStack,
     bounds: { failures: 'any', healMs: 90_000 },
     needs: 'its own stack',
   },
   {
     name: 'all-kill-staggered',
     says: 'all members are killed and restart one by one, the old primary last',
-    fault: oneByOne,
+    fault: restartMembersInTurn,
     bounds: { failures: 'any', healMs: 60_000 },
   },
   {

@@ -6,7 +6,7 @@ import { Stack } from './stack/stack.ts';
 import { OwnStack, type OwnStackOptions } from './stack/temporary-stack.ts';
 
 /** The parts of a drill's context that do not depend on the stack. */
-export type Common = Pick<DrillContext, 'now' | 'signal' | 'note' | 'recording'>;
+export type SharedContext = Pick<DrillContext, 'now' | 'signal' | 'note' | 'recording'>;
 
 /** A drill's requirements for its stack. */
 export type Needs = Pick<
@@ -38,7 +38,7 @@ export const refusalOfShards = (count: number, remedy: string): Problem =>
   );
 
 /** Runs drills on the local stack that is already running, and leaves it running. */
-export const runningStages = (dataDir: string, common: Common): Stages => ({
+export const runningStages = (dataDir: string, common: SharedContext): Stages => ({
   stageFor: async ({ name, needs, cache, durability, hasFleet }) => {
     if (needs !== 'any stack' || cache !== undefined || durability !== undefined) {
       throw new Problem(`${name} requires its own stack: omit --here.`);
@@ -63,14 +63,14 @@ type SharedOptions = Pick<OwnStackOptions, 'production' | 'hasDiskFaults' | 'set
  * After a failed drill, the stack's data is kept and the next drill gets a new stack.
  */
 export class OwnStages implements Stages {
-  readonly #common: Common;
+  readonly #common: SharedContext;
   readonly #options: SharedOptions;
   #own: OwnStack | undefined;
   #stage: Stage | undefined;
   #madeFor = '';
   #isIntact = true;
 
-  constructor(common: Common, options: SharedOptions = {}) {
+  constructor(common: SharedContext, options: SharedOptions = {}) {
     this.#options = options;
     this.#common = common;
   }

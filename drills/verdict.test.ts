@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connection, failed, request, requestsOf } from './api/load/testing.ts';
 import { slackened, withoutTimeLimits, type Bounds } from './scenario.ts';
-import { judge, judgeMedians, type Observation } from './verdict.ts';
+import { checkRun, checkMedians, type Observation } from './verdict.ts';
 
 const BOUNDS: Bounds = {
   failures: 'none',
@@ -23,7 +23,7 @@ const SEEN: Observation = {
 };
 
 test('a drill run that stays within all of its limits has no violations', () => {
-  assert.deepEqual(judge(BOUNDS, SEEN), {
+  assert.deepEqual(checkRun(BOUNDS, SEEN), {
     figures: {
       requests: 4,
       acknowledgedWrites: 4,
@@ -58,7 +58,7 @@ test('a drill run gets one violation for each limit that the run exceeds', () =>
     unhealthy: ['mysql-0 is closed'],
     differences: ['mysql-2 differs.'],
   };
-  const { complaints, lost } = judge(BOUNDS, seen);
+  const { complaints, lost } = checkRun(BOUNDS, seen);
   assert.equal(lost, 1);
   assert.deepEqual(complaints, [
     'lost: Row 2: it is missing.',
@@ -68,14 +68,17 @@ test('a drill run gets one violation for each limit that the run exceeds', () =>
     'The stack did not become healthy: mysql-0 is closed.',
     'mysql-2 differs.',
   ]);
-  assert.deepEqual(judge(withoutTimeLimits(BOUNDS), seen).complaints, complaints.toSpliced(2, 2));
-  assert.deepEqual(judge(BOUNDS, { ...SEEN, healMs: 15_400 }).complaints, [
+  assert.deepEqual(
+    checkRun(withoutTimeLimits(BOUNDS), seen).complaints,
+    complaints.toSpliced(2, 2),
+  );
+  assert.deepEqual(checkRun(BOUNDS, { ...SEEN, healMs: 15_400 }).complaints, [
     'The recovery time was 15400 ms; the limit is 15000 ms.',
   ]);
 });
 
 test('a drill run is invalid if no write was acknowledged', () => {
-  const { complaints } = judge({ failures: 'none' }, { ...SEEN, requests: requestsOf() });
+  const { complaints } = checkRun({ failures: 'none' }, { ...SEEN, requests: requestsOf() });
   assert.deepEqual(complaints, ['No write was acknowledged, so this run is invalid.']);
 });
 
@@ -89,7 +92,7 @@ test("a drill's failure policy determines which requests may fail: none, those o
     damage: { ...SEEN.damage, broken },
   };
   const counts = (['none', 'on the broken nginx', 'any'] as const).map((failures) => {
-    const { figures, complaints } = judge({ ...BOUNDS, failures }, seen);
+    const { figures, complaints } = checkRun({ ...BOUNDS, failures }, seen);
     return [figures.failed, figures.failedOnBroken, complaints.length];
   });
   assert.deepEqual(counts, [
@@ -101,15 +104,15 @@ test("a drill's failure policy determines which requests may fail: none, those o
 
 test('a repeated drill fails if the median write downtime or the median outage of its runs exceeds the limit', () => {
   const runs = [100, 250, 260, 270, 120].map((longestWriteGapMs) => {
-    const verdict = judge(BOUNDS, SEEN);
+    const verdict = checkRun(BOUNDS, SEEN);
     const figures = { ...verdict.figures, longestWriteGapMs };
     return { ...verdict, figures, outageMs: longestWriteGapMs * 3 };
   });
-  assert.deepEqual(judgeMedians({ ...BOUNDS, medianOutageMs: 500 }, runs), [
+  assert.deepEqual(checkMedians({ ...BOUNDS, medianOutageMs: 500 }, runs), [
     'The median of the longest write gaps in 5 runs was 250 ms; the limit is 200 ms.',
     'The median outage in 5 runs was 750 ms; the limit is 500 ms.',
   ]);
-  assert.deepEqual(judgeMedians({ ...BOUNDS, medianWriteGapMs: 250 }, runs), []);
+  assert.deepEqual(checkMedians({ ...BOUNDS, medianWriteGapMs: 250 }, runs), []);
 });
 
 test('--slack multiplies every timing limit of a drill, but does not change which requests may fail', () => {
@@ -126,17 +129,17 @@ test("relaxing a drill's time limits allows a longer wait for locked rows, but t
   const bounds = { ...BOUNDS, lockedMs: 10_000 };
   const findings = [{ evidence: [], complaints: ['Counter 1 is wrong.'] }];
   const seen = { ...SEEN, damage: { ...SEEN.damage, lockedMs: 12_000 }, findings };
-  assert.deepEqual(judge(slackened(bounds, 1), seen).complaints, [
+  assert.deepEqual(checkRun(slackened(bounds, 1), seen).complaints, [
     'Counter 1 is wrong.',
     'The wait for the locked rows was 12000 ms; the limit is 10000 ms.',
   ]);
   for (const relaxed of [slackened(bounds, 2), withoutTimeLimits(bounds)])
-    assert.deepEqual(judge(relaxed, seen).complaints, ['Counter 1 is wrong.']);
+    assert.deepEqual(checkRun(relaxed, seen).complaints, ['Counter 1 is wrong.']);
 });
 
 test('a drill fails if more transactions are aborted than its limit allows', () => {
   const complaintsFor = (aborts: number) =>
-    judge(
+    checkRun(
       { ...BOUNDS, aborts: 20 },
       { ...SEEN, findings: [{ aborts, evidence: [], complaints: [] }] },
     ).complaints;
@@ -146,7 +149,7 @@ test('a drill fails if more transactions are aborted than its limit allows', () 
 
 test('the limit on aborted transactions also applies without time limits', () => {
   const seen = { ...SEEN, findings: [{ aborts: 104, evidence: [], complaints: [] }] };
-  assert.deepEqual(judge(withoutTimeLimits({ ...BOUNDS, aborts: 20 }), seen).complaints, [
+  assert.deepEqual(checkRun(withoutTimeLimits({ ...BOUNDS, aborts: 20 }), seen).complaints, [
     '104 transactions were aborted; the limit is 20.',
   ]);
 });

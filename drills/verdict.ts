@@ -1,6 +1,6 @@
 import { median } from '../common/values/median.ts';
 import { sizeOf, type HistoryVerdict } from './api/history/check.ts';
-import { countsOf, type Counts } from './api/history/violation.ts';
+import { countsOf, type ViolationCounts } from './api/history/violation.ts';
 import {
   figuresOf,
   isOnBroken,
@@ -8,12 +8,12 @@ import {
   type Requests,
   type TimedRequest,
 } from './api/load/requests.ts';
-import type { Bounds, Damage, Findings } from './scenario.ts';
+import type { Bounds, FaultRecord, Findings } from './scenario.ts';
 
 /** All observations from one run of a drill. */
 export interface Observation {
   readonly requests: Requests;
-  readonly damage: Damage;
+  readonly damage: FaultRecord;
   /** The history checker's verdict on all requests. `file` is the path of the history. */
   readonly history: HistoryVerdict;
   readonly file: string;
@@ -28,12 +28,12 @@ export interface Observation {
 }
 
 /** The verdict on one run. */
-export interface Verdict extends Counts {
+export interface Verdict extends ViolationCounts {
   readonly figures: Figures;
   /** The number of reads that were checked against the preceding writes. */
   readonly comparedReads: number;
   readonly healMs: number | null;
-  /** The duration of the outage, as defined by {@link Damage.outageMs}. */
+  /** The duration of the outage, as defined by {@link FaultRecord.outageMs}. */
   readonly outageMs?: number;
   /** The actions and observations, one sentence each. */
   readonly evidence: readonly string[];
@@ -42,7 +42,7 @@ export interface Verdict extends Counts {
 }
 
 /** Checks the observations of a run against the drill's limits. */
-export function judge(bounds: Bounds, seen: Observation): Verdict {
+export function checkRun(bounds: Bounds, seen: Observation): Verdict {
   const { requests, damage, history, healMs, findings = [] } = seen;
   const broken = bounds.failures === 'on the broken nginx' ? damage.broken : undefined;
   const { outageMs } = damage;
@@ -115,7 +115,7 @@ export const limitsMedian = ({ medianWriteGapMs, medianOutageMs }: Bounds): bool
   medianWriteGapMs !== undefined || medianOutageMs !== undefined;
 
 /** Checks the medians of several runs against the drill's limits. */
-export function judgeMedians(
+export function checkMedians(
   { medianWriteGapMs, medianOutageMs }: Bounds,
   verdicts: readonly Verdict[],
 ): readonly string[] {

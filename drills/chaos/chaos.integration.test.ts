@@ -10,7 +10,7 @@ import { sumsOf, verdictsOf } from '../results.ts';
 import type { DrillContext } from '../scenario.ts';
 import type { StackUnderTest } from '../stack/under-test.ts';
 import { runChaos } from './chaos.ts';
-import type { Kind } from './faults.ts';
+import type { FaultGenerator } from './faults.ts';
 
 const LIMIT = { timeout: 60_000 };
 const LOAD = {
@@ -91,7 +91,7 @@ test(
       recording: new Recording(),
     };
     let struck = 0;
-    const kind: Kind<DrillContext> = () => ({
+    const kind: FaultGenerator<DrillContext> = () => ({
       name: 'nothing',
       failures: 'none',
       fault: () => {

@@ -7,19 +7,19 @@ import type { LoadOptions } from '../api/load/load.ts';
 import { markedRows } from '../queries.ts';
 import { complaintsIn, type Outcome } from '../results.ts';
 import { newMarker, removeRowsOf, runOnce } from '../run.ts';
-import type { Calm, DrillContext, Fault } from '../scenario.ts';
+import type { QuietPeriods, DrillContext, Fault } from '../scenario.ts';
 import type { History } from '../sql/index.ts';
 import { primaryOf, withSql } from '../stack/table.ts';
-import { schedule, type Kind, type Turn } from './faults.ts';
+import { schedule, type FaultGenerator, type ScheduledFault } from './faults.ts';
 import { Totals } from './summary.ts';
 
 export interface ChaosPlan<S extends DrillContext> {
   readonly seed: number;
   readonly minutes: number;
-  readonly kinds: readonly Kind<S>[];
+  readonly kinds: readonly FaultGenerator<S>[];
   readonly load: LoadOptions;
   /** How long the load runs around each fault. Default: two seconds before, three after. */
-  readonly calm?: Calm;
+  readonly calm?: QuietPeriods;
   /** The directory in which the request histories of failed rounds are saved. */
   readonly outDir: string;
   /** Timeout for the stack to become healthy after a fault. */
@@ -32,7 +32,7 @@ export interface ChaosPlan<S extends DrillContext> {
   readonly play?: (round: Round<S>) => Promise<RoundResult>;
 }
 
-export interface Round<S extends DrillContext> extends Turn<S> {
+export interface Round<S extends DrillContext> extends ScheduledFault<S> {
   /** Injects a fault while clients use the API, and checks their requests. */
   readonly underApiLoad: (fault: Fault<S>) => Promise<RoundResult>;
 }
@@ -47,10 +47,10 @@ export interface RoundResult {
   readonly advice?: readonly string[];
 }
 
-const CALM: Calm = { beforeMs: 2000, afterMs: 3000 };
+const CALM: QuietPeriods = { beforeMs: 2000, afterMs: 3000 };
 
 /** The result of a chaos run. */
-export interface Chaos {
+export interface ChaosResult {
   readonly totals: Totals;
   /** The faults that this machine cannot inject, each with the reason. */
   readonly skipped?: readonly string[];
@@ -76,7 +76,7 @@ interface FinishedRound {
 export async function runChaos<S extends DrillContext>(
   plan: ChaosPlan<S>,
   stage: S,
-): Promise<Chaos> {
+): Promise<ChaosResult> {
   const { seed, minutes, kinds, load, calm = CALM, outDir, healMs, round } = plan;
   const { play = ({ underApiLoad, fault }) => underApiLoad(fault) } = plan;
   const untilMs = stage.now() + minutes * 60_000;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../random.ts';
-import { between, LOCAL_KINDS, schedule } from './faults.ts';
+import { randomDuration, LOCAL_KINDS, schedule } from './faults.ts';
 
 const turns = (seed: number, count: number) =>
   schedule(seed, LOCAL_KINDS)
@@ -44,7 +44,7 @@ test('the chaos drill eventually kills and freezes every kind of process, and to
 
 test("the chaos drill's random durations are uniformly distributed on a logarithmic scale", () => {
   const random = new Random(3);
-  const times = Array.from({ length: 3000 }, () => between(random, 100, 10_000));
+  const times = Array.from({ length: 3000 }, () => randomDuration(random, 100, 10_000));
   assert.ok(times.every((ms) => ms >= 100 && ms <= 10_000));
   const short = times.filter((ms) => ms < 1000).length;
   assert.ok(short > 1400 && short < 1600, `${short} of 3000 below a second`);

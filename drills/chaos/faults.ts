@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { numbered } from '../../platform/local/stack/layout.ts';
-import { diverged, wiped } from '../faults/data.ts';
+import { replicaDiverged, replicaWiped } from '../faults/data.ts';
 import { cutOff, redisSplit } from '../faults/links.ts';
-import { end, freeze, switchover } from '../faults/processes.ts';
+import { endProcess, freeze, switchover } from '../faults/processes.ts';
 import { named, restarted } from '../faults/victims.ts';
 import { Random } from '../random.ts';
-import type { AllowedFailures, Damage, Fault, DrillContext, Stage } from '../scenario.ts';
+import type { AllowedFailures, FaultRecord, Fault, DrillContext, Stage } from '../scenario.ts';
 
 /** A fault that was chosen at random. */
-export interface Chosen<S extends DrillContext = Stage> {
+export interface ChosenFault<S extends DrillContext = Stage> {
   readonly name: string;
   readonly fault: Fault<S>;
   readonly failures: AllowedFailures;
@@ -21,10 +21,10 @@ export interface Chosen<S extends DrillContext = Stage> {
 }
 
 /** Generates a fault of one kind, with a random victim and random timing. */
-export type Kind<S extends DrillContext = Stage> = (random: Random) => Chosen<S>;
+export type FaultGenerator<S extends DrillContext = Stage> = (random: Random) => ChosenFault<S>;
 
 /** Returns a random duration in whole milliseconds, uniform on a logarithmic scale. */
-export const between = (random: Random, fromMs: number, toMs: number): number =>
+export const randomDuration = (random: Random, fromMs: number, toMs: number): number =>
   Math.round(random.spread(fromMs, toMs));
 
 const KINDS = ['mysql', 'mysql', 'redis', 'sentinel', 'web', 'nginx', 'operator'] as const;
@@ -40,19 +40,19 @@ const failuresOf = (name: string): AllowedFailures =>
   name.startsWith('nginx') ? 'on the broken nginx' : 'none';
 
 const ended =
-  (verb: string, signal: 'SIGKILL' | 'SIGTERM', pick: (random: Random) => string): Kind =>
+  (verb: string, signal: 'SIGKILL' | 'SIGTERM', pick: (random: Random) => string): FaultGenerator =>
   (random) => {
     const name = pick(random);
-    const fault = end(named(name), signal, [restarted]);
+    const fault = endProcess(named(name), signal, [restarted]);
     return { name: `${verb} ${name}`, countsAs: [verb], failures: failuresOf(name), fault };
   };
 
 const kill = ended('kill', 'SIGKILL', anyProcess);
 const terminate = ended('terminate', 'SIGTERM', anyMember);
 
-const pause: Kind = (random) => {
+const pause: FaultGenerator = (random) => {
   const name = anyProcess(random);
-  const forMs = between(random, 200, 15_000);
+  const forMs = randomDuration(random, 200, 15_000);
   return {
     name: `freeze ${name} for ${forMs} ms`,
     countsAs: ['pause'],
@@ -61,9 +61,9 @@ const pause: Kind = (random) => {
   };
 };
 
-const cut: Kind = (random) => {
+const cut: FaultGenerator = (random) => {
   const name = anyMember(random);
-  const forMs = between(random, 500, 15_000);
+  const forMs = randomDuration(random, 500, 15_000);
   const way = random.pick(['both', 'from', 'to'] as const);
   const fault = cutOff({ from: 'replicas', to: name, way, forMs });
   return {
@@ -74,8 +74,8 @@ const cut: Kind = (random) => {
   };
 };
 
-const split: Kind = (random) => {
-  const forMs = between(random, 500, 10_000);
+const split: FaultGenerator = (random) => {
+  const forMs = randomDuration(random, 500, 10_000);
   return {
     name: `partition web-0 from Redis for ${forMs} ms`,
     countsAs: ['cut'],
@@ -85,13 +85,13 @@ const split: Kind = (random) => {
 };
 
 const always =
-  (name: string, fault: Fault): Kind =>
+  (name: string, fault: Fault): FaultGenerator =>
   () => ({ name, fault, failures: 'none' });
 
 /**
  * The faults for a local stack. `kill` and `pause` are listed twice to double their probability.
  */
-export const LOCAL_KINDS: readonly Kind[] = [
+export const LOCAL_KINDS: readonly FaultGenerator[] = [
   kill,
   kill,
   pause,
@@ -100,12 +100,12 @@ export const LOCAL_KINDS: readonly Kind[] = [
   cut,
   split,
   always('switchover', switchover),
-  always('wipe a replica', wiped),
-  always('write directly to a replica', diverged),
+  always('wipe a replica', replicaWiped),
+  always('write directly to a replica', replicaDiverged),
 ];
 
 /** One round of the schedule: a pause without faults, followed by a fault. */
-export interface Turn<S extends DrillContext> extends Chosen<S> {
+export interface ScheduledFault<S extends DrillContext> extends ChosenFault<S> {
   /** The round number, starting at 1. */
   readonly number: number;
   readonly pauseMs: number;
@@ -114,23 +114,23 @@ export interface Turn<S extends DrillContext> extends Chosen<S> {
 /** Generates an endless sequence of faults, which is reproducible from `seed` and `kinds`. */
 export function* schedule<S extends DrillContext>(
   seed: number,
-  kinds: readonly Kind<S>[],
-): Generator<Turn<S>, never> {
+  kinds: readonly FaultGenerator<S>[],
+): Generator<ScheduledFault<S>, never> {
   const random = new Random(seed);
   for (let number = 1; ; number += 1) {
-    yield { number, pauseMs: between(random, 100, 3000), ...random.pick(kinds)(random) };
+    yield { number, pauseMs: randomDuration(random, 100, 3000), ...random.pick(kinds)(random) };
   }
 }
 
 /** Two random faults, the second up to six seconds after the first. */
 export const twoAtRandom =
-  <S extends DrillContext>(kinds: readonly Kind<S>[]): Fault<S> =>
+  <S extends DrillContext>(kinds: readonly FaultGenerator<S>[]): Fault<S> =>
   async (stage) => {
     const seed = Math.floor(Math.random() * 1_000_000);
     const random = new Random(seed);
     const first = random.pick(kinds)(random);
     const second = random.pick(kinds)(random);
-    const laterMs = between(random, 50, 6000);
+    const laterMs = randomDuration(random, 50, 6000);
     stage.note(`Seed ${seed}: ${first.name}, and ${laterMs} ms later ${second.name}.`);
     // Always wait for both faults, because each one must undo its own damage.
     const damages = await Promise.all([attempt(stage, first, 0), attempt(stage, second, laterMs)]);
@@ -148,9 +148,9 @@ export const twoAtRandom =
  */
 async function attempt<S extends DrillContext>(
   stage: S,
-  { name, fault }: Chosen<S>,
+  { name, fault }: ChosenFault<S>,
   afterMs: number,
-): Promise<Damage> {
+): Promise<FaultRecord> {
   try {
     await sleep(afterMs, undefined, { signal: stage.signal });
     return await fault(stage);

@@ -10,7 +10,7 @@ import {
   type Part,
   type Role,
 } from './fault-parts.ts';
-import { between } from './faults.ts';
+import { randomDuration } from './faults.ts';
 
 /** The faults that this machine can inject, besides signals. */
 export interface Abilities {
@@ -51,7 +51,7 @@ function anyDiskFault(random: Random, kind: DiskPart['kind']): DiskPart {
     ...(random.chance(0.7) && { operations: someOf(random, FILE_OPERATIONS, 0.5) }),
     ...(random.chance(0.7) && { files: someOf(random, FILE_KINDS, 0.4) }),
     ...(kind === 'disk hang' && { delayMs: Infinity }),
-    ...(kind === 'slow disk' && { delayMs: between(random, 20, 6000) }),
+    ...(kind === 'slow disk' && { delayMs: randomDuration(random, 20, 6000) }),
     ...(kind === 'disk error' && { error: random.pick(['EIO', 'ENOSPC'] as const) }),
   };
   if (random.chance(0.25) && kind !== 'disk error') return { kind, victims: REPLICAS, rule };
@@ -105,8 +105,8 @@ export function generateFault(random: Random, abilities: Abilities): GeneratedFa
     const isTruncating = random.chance(parts.some((part) => 'rule' in part) ? 0.5 : 0.1);
     return {
       parts,
-      staggerMs: between(random, 10, 2000),
-      forMs: between(random, 1000, 10_000),
+      staggerMs: randomDuration(random, 10, 2000),
+      forMs: randomDuration(random, 1000, 10_000),
       isTruncating,
     };
   }

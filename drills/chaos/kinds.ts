@@ -1,18 +1,18 @@
 import type { Fault } from '../scenario.ts';
 import { workingGateways } from './available-gateways.ts';
 import { describePart, type GeneratedFault } from './fault-parts.ts';
-import { LOCAL_KINDS, type Kind } from './faults.ts';
+import { LOCAL_KINDS, type FaultGenerator } from './faults.ts';
 import { generateFault, type Abilities } from './generate.ts';
 
-const scripted: Kind = (random) => random.pick(LOCAL_KINDS)(random);
+const scripted: FaultGenerator = (random) => random.pick(LOCAL_KINDS)(random);
 
 /** The kinds of faults from which a seed selects on a local stack. */
 export function kindsFor(
   sqlOnly: boolean,
   abilities: Abilities,
   inject: (fault: GeneratedFault) => Fault,
-): readonly Kind[] {
-  const generated: Kind = (random) => {
+): readonly FaultGenerator[] {
+  const generated: FaultGenerator = (random) => {
     const fault = generateFault(random, abilities);
     const { isTruncating } = fault;
     return {

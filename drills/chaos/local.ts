@@ -1,15 +1,21 @@
 import { missingForPreload } from '../harness/preload.ts';
 import type { ChaosOptions } from '../options.ts';
 import type { Stage } from '../scenario.ts';
-import { OwnStages, type Common } from '../stages.ts';
-import { runChaos, type Chaos, type ChaosPlan, type Round, type RoundResult } from './chaos.ts';
+import { OwnStages, type SharedContext } from '../stages.ts';
+import {
+  runChaos,
+  type ChaosResult,
+  type ChaosPlan,
+  type Round,
+  type RoundResult,
+} from './chaos.ts';
 import { Comparison } from './comparison.ts';
 import { GATEWAYS } from './fault-parts.ts';
 import { hostsOf } from './hosts.ts';
 import { inject } from './inject.ts';
 import { kindsFor } from './kinds.ts';
 import { Network } from './network.ts';
-import { Pool } from './pool.ts';
+import { IdleConnections } from './pool.ts';
 import { playRound } from './round.ts';
 import { SqlChecks, STALE_READ_MS } from './sql-checks.ts';
 
@@ -17,8 +23,8 @@ import { SqlChecks, STALE_READ_MS } from './sql-checks.ts';
 export async function runLocalChaos(
   plan: Omit<ChaosPlan<Stage>, 'kinds'>,
   options: ChaosOptions,
-  common: Common,
-): Promise<Chaos> {
+  common: SharedContext,
+): Promise<ChaosResult> {
   const { sqlOnly = false, production = false } = options;
   const [forCuts, forDisks] = [Network.missingPrerequisite(), missingForPreload()];
   const skipped = [
@@ -44,7 +50,7 @@ export async function runLocalChaos(
     const diskFaults = stage.own?.diskFaults ?? null;
     diskFaults?.checkLoadedBy(hostsOf(stage).running());
     using network = forCuts === undefined ? new Network(hostsOf(stage)) : null;
-    await using pool = production ? await Pool.open(stage) : null;
+    await using pool = production ? await IdleConnections.open(stage) : null;
     await using sql = await SqlChecks.start(stage, { ...options, healMs: plan.healMs });
     let unused = 0;
     const injectors = {

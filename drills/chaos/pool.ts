@@ -16,7 +16,7 @@ interface Client {
  * The mostly idle connections of `--production`. Unlike those of a drill's `Fleet`, they last from
  * round to round, and only the lost ones are opened again.
  */
-export class Pool implements AsyncDisposable {
+export class IdleConnections implements AsyncDisposable {
   readonly #stage: Stage;
   readonly #connections: Connections;
   /** The clients that have no statement in flight, in the order of their turns. */
@@ -28,12 +28,12 @@ export class Pool implements AsyncDisposable {
     this.#connections = connections;
   }
 
-  static async open(stage: Stage): Promise<Pool> {
+  static async open(stage: Stage): Promise<IdleConnections> {
     await checkCapacity(stage, CONNECTIONS);
     const account = await createFleetDatabase(stage, true);
     await using onError = new AsyncDisposableStack();
     const connections = onError.use(new Connections(await onThisMachine(stage.stack), account));
-    const pool = new Pool(stage, connections);
+    const pool = new IdleConnections(stage, connections);
     await forEachIndex(stage, CONNECTIONS, 'Opening idle connections', async (index) => {
       const client = { index, connection: await connections.open() };
       await pool.#use(client, true);

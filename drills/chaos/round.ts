@@ -3,19 +3,19 @@ import { basename, join } from 'node:path';
 import { reasonOf, stampNow } from '../../common/terminal/reports.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
 import type { ChaosOptions } from '../options.ts';
-import type { Damage, Fault, Stage } from '../scenario.ts';
+import type { FaultRecord, Fault, Stage } from '../scenario.ts';
 import { describeFinding, writeFailureReport } from '../sql/index.ts';
 import { differences } from '../stack/table.ts';
 import type { Round, RoundResult } from './chaos.ts';
 import type { Comparison } from './comparison.ts';
-import type { Pool } from './pool.ts';
+import type { IdleConnections } from './pool.ts';
 import type { SqlChecks, SqlRound } from './sql-checks.ts';
 
 interface Context {
   readonly stage: Stage;
   readonly sql: SqlChecks;
   readonly comparison: Comparison;
-  readonly pool: Pool | null;
+  readonly pool: IdleConnections | null;
   readonly options: ChaosOptions;
   readonly healMs: number;
 }
@@ -26,7 +26,7 @@ export async function playRound(round: Round<Stage>, context: Context): Promise<
   let checked: SqlRound | undefined;
   // The commits of other clients would reveal a hung disk that a TRUNCATE hides.
   const mayOthersWrite = round.isTruncating !== true;
-  const observe = (): Promise<Damage> => sql.observe(round, (result) => (checked = result));
+  const observe = (): Promise<FaultRecord> => sql.observe(round, (result) => (checked = result));
   const fault: Fault = () => pool?.during(observe, mayOthersWrite) ?? observe();
   const hasApi = options.sqlOnly !== true && mayOthersWrite;
   const others = await (hasApi ? round.underApiLoad(fault) : withoutApi(fault, context));

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { healthProblems } from '../../platform/status/health.ts';
-import type { Damage, Stage } from '../scenario.ts';
+import type { FaultRecord, Stage } from '../scenario.ts';
 import {
   checkHistory,
   checkProgress,
@@ -16,7 +16,7 @@ import { problemsOf } from '../stack/health.ts';
 import { CHAOS_DATABASE, primaryOf } from '../stack/table.ts';
 import { untilHealthy } from '../stack/under-test.ts';
 import { GATEWAYS } from './fault-parts.ts';
-import type { Chosen } from './faults.ts';
+import type { ChosenFault } from './faults.ts';
 import { StatusLog } from './status-log.ts';
 
 /** The stack's `gateway.staleReadSeconds`. The default would excuse any stale read in a round. */
@@ -94,9 +94,9 @@ export class SqlChecks implements AsyncDisposable {
    * @throws Error if the fault cannot be injected, or the stack does not recover
    */
   async observe(
-    { name, fault, working = GATEWAYS, isTruncating, countsAs = [] }: Chosen,
+    { name, fault, working = GATEWAYS, isTruncating, countsAs = [] }: ChosenFault,
     onChecked: (round: SqlRound) => void,
-  ): Promise<Damage> {
+  ): Promise<FaultRecord> {
     const { signal } = this.#stage;
     this.#load.startRound(isTruncating === true ? 'truncating' : 'steady');
     await this.untilWriting(GATEWAYS);
@@ -109,7 +109,7 @@ export class SqlChecks implements AsyncDisposable {
         faults.push({ name: title, fromMs, toMs: this.#now(), workingEndpoints: working }),
       );
     };
-    let damage: Damage | undefined;
+    let damage: FaultRecord | undefined;
     let healedMs: number;
     try {
       damage = await during(name, () => fault(this.#stage));
@@ -147,12 +147,12 @@ export class SqlChecks implements AsyncDisposable {
   /** Also waits for pending repairs, which would make the next fault a double failure. */
   async #untilHealed(): Promise<void> {
     const { stack, signal } = this.#stage;
-    const look = async (): Promise<readonly string[]> => {
+    const poll = async (): Promise<readonly string[]> => {
       const status = await stack.status();
       return [...problemsOf(status), ...healthProblems(status).map(({ text }) => text)];
     };
     const silent = 'the supervisor is not responding';
-    await untilHealthy({ look, silent, timeoutMs: this.#options.healMs, everyMs: 250 }, signal);
+    await untilHealthy({ poll, silent, timeoutMs: this.#options.healMs, everyMs: 250 }, signal);
   }
 
   async #check(

@@ -53,7 +53,7 @@ const PAUSE_MS = 3000;
 const RESPONSE_MS = 60_000;
 
 /** Many clients connect at once. Each requests a page, waits, and requests another. */
-export const storm = (clients: number): Fault<DrillContext> =>
+export const connectionStorm = (clients: number): Fault<DrillContext> =>
   inSteps(async ({ stack }, steps) => {
     steps.did(`${clients} clients connect at once.`);
     const { urls } = stack;

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { takeNotes } from '../api/history/record-requests.ts';
+import { recordRequests } from '../api/history/record-requests.ts';
 import { slowed, startLoad, type LoadOptions } from '../api/load/load.ts';
 import { newMarker, removeRowsOf } from '../run.ts';
-import type { Fault, DrillContext, Written } from '../scenario.ts';
+import type { Fault, DrillContext, DrillSpec } from '../scenario.ts';
 import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
 import { epochOf } from './failovers.ts';
 import { inSteps } from './steps.ts';
@@ -33,7 +33,7 @@ async function isServed(
   marker: string,
 ): Promise<boolean> {
   const { stack, now, signal } = stage;
-  const notes = takeNotes(marker, now, () => undefined);
+  const notes = recordRequests(marker, now, () => undefined);
   const load = startLoad({ urls: stack.urls, marker, now, notes }, options);
   await sleep(TRIAL_MS, undefined, { signal }).catch(() => undefined);
   const { all } = await load.stop();
@@ -101,7 +101,7 @@ const shortage = <S extends DrillContext>(platform: CpuShortage<S>, kills: 0 | 1
  */
 export const cpuShortageDrills = <S extends DrillContext>(
   platform: CpuShortage<S>,
-): readonly Written<S>[] =>
+): readonly DrillSpec<S>[] =>
   [
     {
       name: 'cpu-shortage',

@@ -8,7 +8,7 @@ import { memberDirectory } from '../../common/servers/mysql/files.ts';
 import type { Fault, DrillContext, Stage } from '../scenario.ts';
 import { valueOn, withSql } from '../stack/table.ts';
 import { untilEffect } from '../stack/under-test.ts';
-import { gone, kill, suspendSupervisor } from './processes.ts';
+import { untilExited, kill, suspendSupervisor } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { allNamed, primary, replica, replicaNames, restarted, type Victim } from './victims.ts';
 
@@ -32,7 +32,7 @@ export const reseeded = async (
   `${name} was re-seeded; its new server UUID is ${await nextUuid(stage, name, before)}.`;
 
 /** A replica is killed and its data deleted. */
-export const wiped: Fault = inSteps(async (stage, steps) => {
+export const replicaWiped: Fault = inSteps(async (stage, steps) => {
   const victim = await replica(stage);
   const before = await serverUuid(stage, victim.name);
   await wipe(stage, [victim], steps);
@@ -52,7 +52,7 @@ export const replicasWiped = (thenKill: 'nobody' | 'the primary'): Fault =>
     steps.saw(await purgeBinlogs(stage, source.name));
     await wipe(stage, victims, steps);
     if (thenKill === 'the primary') {
-      steps.saw(await copying(stage, source.name));
+      steps.saw(await untilCloning(stage, source.name));
       kill(source, steps);
       steps.saw(await restarted(stage, source));
     }
@@ -69,7 +69,7 @@ async function wipe(
   using _supervisor = suspendSupervisor((await stack.status()).pid);
   for (const victim of victims) kill(victim, steps);
   for (const victim of victims) {
-    await gone(victim, signal);
+    await untilExited(victim, signal);
     rmSync(memberDirectory(join(stack.dataDir, victim.name)).data, { recursive: true });
   }
   steps.did(`The data of ${victims.map(({ name }) => name).join(' and ')} was deleted.`);
@@ -94,7 +94,7 @@ export const purgeBinlogs = ({ stack, signal }: DrillContext, name: string): Pro
     return `${name} purged the binary logs of its first ${purged} transactions.`;
   });
 
-async function copying({ stack, signal }: Stage, name: string): Promise<string> {
+async function untilCloning({ stack, signal }: Stage, name: string): Promise<string> {
   return await untilEffect(`A clone from ${name}`, { signal, everyMs: 20 }, () =>
     withSql(stack, name, async (sql) => {
       const select = "SELECT ID FROM information_schema.processlist WHERE COMMAND = 'Clone'";
@@ -105,7 +105,7 @@ async function copying({ stack, signal }: Stage, name: string): Promise<string> 
 }
 
 /** A client writes directly to a replica, which must then be re-seeded. */
-export const diverged: Fault = inSteps(async (stage, steps) => {
+export const replicaDiverged: Fault = inSteps(async (stage, steps) => {
   const victim = await replica(stage);
   const before = await serverUuid(stage, victim.name);
   await withSql(stage.stack, victim.name, async (sql) => {

@@ -13,7 +13,7 @@ import { freePorts } from '../harness/ports.ts';
 import type { Fault, DrillContext, Stage } from '../scenario.ts';
 import { valueOn } from '../stack/table.ts';
 import { untilEffect } from '../stack/under-test.ts';
-import { kill, killPrimary, suspend, end } from './processes.ts';
+import { kill, killPrimary, suspend, endProcess } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { named, primary, primaryMoved, replicaNames, restarted, type Victim } from './victims.ts';
 
@@ -118,11 +118,11 @@ export const epochOf = (stage: DrillContext): Promise<number> =>
  * Sends the signal to the primary's mysqld, and waits until any member is promoted. That member can
  * be the old primary, if it restarts before a replica has caught up.
  */
-export const primaryGets =
+export const signalPrimary =
   (signal: 'SIGKILL' | 'SIGTERM'): Fault =>
   async (stage) => {
     const epoch = await epochOf(stage);
-    return await end(primary, signal, [() => promotedAfter(stage, epoch), restarted])(stage);
+    return await endProcess(primary, signal, [() => promotedAfter(stage, epoch), restarted])(stage);
   };
 
 /** Starts a second operator process on a free port. */
@@ -195,7 +195,7 @@ export async function buildRelayBacklogs(
 
 /** Kills the primary while both replicas have a large backlog of received, unapplied transactions. */
 export const replicasBehind = (forMs: number): Fault =>
-  ofPrimary(async (stage, steps, victim) => {
+  primaryFault(async (stage, steps, victim) => {
     {
       using _locks = await buildRelayBacklogs(stage, forMs, steps);
     }
@@ -206,7 +206,7 @@ export const replicasBehind = (forMs: number): Fault =>
  * Builds a fault that ends the primary's process, and waits for a promotion and for the restart.
  * @param act `promoted` waits for the promotion earlier, while `act` still holds another fault
  */
-export const ofPrimary = (
+export const primaryFault = (
   act: (
     stage: Stage,
     steps: Steps,

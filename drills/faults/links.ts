@@ -6,7 +6,7 @@ import type { Fault, Stage } from '../scenario.ts';
 import { backlogOf } from './failovers.ts';
 import { inSteps } from './steps.ts';
 import { proxiesOf } from './sync-proxies.ts';
-import { primary, primaryStayed, replica, type Proof } from './victims.ts';
+import { primary, primaryStayed, replica, type ExpectedEffect } from './victims.ts';
 
 /** Returns the network links from a process to the servers whose names start with `to`. */
 export function linksBetween({ own }: Stage, from: Traveller, to: string): readonly LinkHandle[] {
@@ -45,7 +45,7 @@ const WAYS: Readonly<Record<Side, string>> = {
  */
 export const cutOff = (
   { from, to, way = 'both', forMs }: Cut,
-  meanwhile: readonly Proof[] = [],
+  meanwhile: readonly ExpectedEffect[] = [],
 ): Fault =>
   inSteps(async (stage, steps) => {
     const victim = await primary(stage);
@@ -65,7 +65,7 @@ export const cutOff = (
       `${from} and ${names.join(', ')} were partitioned (${held} connections, ${WAYS[way]}).`,
     );
     using _partition = impair(links, (link) => link.cut(way));
-    for (const proof of meanwhile) steps.saw(await proof(stage, victim));
+    for (const effect of meanwhile) steps.saw(await effect(stage, victim));
     await steps.lasted(forMs);
     steps.did('The network partition was removed.');
   });

@@ -4,12 +4,12 @@ import { identify, signalGroup, signalProcess } from '../../common/system/proces
 import type { Fault, Stage } from '../scenario.ts';
 import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
 import { untilEffect } from '../stack/under-test.ts';
-import { gone, kill } from './processes.ts';
+import { untilExited, kill } from './processes.ts';
 import { inSteps } from './steps.ts';
 import { allNamed, type Victim } from './victims.ts';
 
 /** Kills all processes at once, including the supervisor, and then starts the stack again. */
-export const everything: Fault = inSteps(async ({ stack, own, signal }, steps) => {
+export const killWholeStack: Fault = inSteps(async ({ stack, own, signal }, steps) => {
   if (own === null) throw new Error('This drill kills a whole stack: omit --here.');
   const { pid: supervisor, processes } = await stack.status();
   const pids = processes.flatMap(({ pid }) => pid ?? []);
@@ -17,7 +17,8 @@ export const everything: Fault = inSteps(async ({ stack, own, signal }, steps) =
   steps.did(`The supervisor and all ${pids.length} processes received SIGKILL.`);
   signalProcess(supervisor, 'SIGKILL');
   for (const pid of pids) signalGroup(pid, 'SIGKILL');
-  for (const victim of victims) await gone({ ...victim, name: 'a process of the stack' }, signal);
+  for (const victim of victims)
+    await untilExited({ ...victim, name: 'a process of the stack' }, signal);
   await own.start(signal);
   steps.saw('The stack was restarted.');
 });
@@ -25,7 +26,7 @@ export const everything: Fault = inSteps(async ({ stack, own, signal }, steps) =
 const BETWEEN_MS = 5000;
 
 /** All members are killed and restart one by one, the old primary last. */
-export const oneByOne: Fault = inSteps(async (stage, steps) => {
+export const restartMembersInTurn: Fault = inSteps(async (stage, steps) => {
   const { stack, signal } = stage;
   const last = await primaryOf(stack, signal);
   const names = [...stack.memberNames.filter((name) => name !== last), last];
@@ -33,7 +34,7 @@ export const oneByOne: Fault = inSteps(async (stage, steps) => {
   for (const victim of victims) kill(victim, steps);
   const held: Victim[] = [];
   try {
-    for (const victim of victims) held.push(await heldBack(stage, victim));
+    for (const victim of victims) held.push(await freezeAtRestart(stage, victim));
     steps.saw(
       'The supervisor restarts the members, and the drill freezes them before they accept connections.',
     );
@@ -52,7 +53,7 @@ export const oneByOne: Fault = inSteps(async (stage, steps) => {
  * Freezes a restarting member before it accepts connections.
  * @throws Error if the member is already listening
  */
-export async function heldBack({ stack, signal }: Stage, old: Victim): Promise<Victim> {
+export async function freezeAtRestart({ stack, signal }: Stage, old: Victim): Promise<Victim> {
   const { pid, port } = await untilEffect(
     `The restart of ${old.name}`,
     { signal, everyMs: 5 },

@@ -7,8 +7,8 @@ import { untilEffect } from '../stack/under-test.ts';
 import { buildRelayBacklogs, stopApplying } from './failovers.ts';
 import { buildBacklog } from './lag.ts';
 import { disksOf } from './machines.ts';
-import { heldBack } from './outage.ts';
-import { frozen, gone, kill, suspend, suspendSupervisor } from './processes.ts';
+import { freezeAtRestart } from './outage.ts';
+import { untilFrozen, untilExited, kill, suspend, suspendSupervisor } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { proxiesOf, untilProxied } from './sync-proxies.ts';
 import {
@@ -17,7 +17,7 @@ import {
   primaryMoved,
   replicaNames,
   type Choose,
-  type Proof,
+  type ExpectedEffect,
   type Victim,
 } from './victims.ts';
 
@@ -52,7 +52,7 @@ async function cutPower(
   {
     using _supervisor = suspendSupervisor(supervisor);
     for (const victim of victims) kill(victim, steps);
-    for (const victim of victims) await gone(victim, stage.signal);
+    for (const victim of victims) await untilExited(victim, stage.signal);
     await disks.powerOff();
     steps.did('The disks lost all writes that had not been synced.');
     for (const { name } of replicas) await disks.powerOn(name);
@@ -107,17 +107,17 @@ async function powerCycle(stage: Stage, members: readonly Victim[], steps: Steps
   const victims = [...members, ...(await proxiesOf(stage, names))];
   using _supervisor = suspendSupervisor((await stage.stack.status()).pid);
   for (const victim of victims) kill(victim, steps);
-  for (const victim of victims) await gone(victim, stage.signal);
+  for (const victim of victims) await untilExited(victim, stage.signal);
   await disks.powerOff(names);
   for (const name of names) await disks.powerOn(name);
   steps.did(`${names.join(' and ')} lost all writes that had not been synced.`);
 }
 
-export const powerCutOf = (choose: Choose, proofs: readonly Proof[]): Fault =>
+export const powerCutOf = (choose: Choose, effects: readonly ExpectedEffect[]): Fault =>
   inSteps(async (stage, steps) => {
     const victim = await choose(stage);
     await powerCycle(stage, [victim], steps);
-    for (const proof of proofs) steps.saw(await proof(stage, victim));
+    for (const effect of effects) steps.saw(await effect(stage, victim));
   });
 
 /**
@@ -129,7 +129,7 @@ export const powerCutPrimaryLast: Fault = inSteps(async (stage, steps) => {
   const names = replicas.map(({ name }) => name);
   using _locks = await buildRelayBacklogs(stage, ONLY_RECEIVE_MS, steps);
   await powerCycle(stage, [...replicas, old], steps);
-  using _held = suspend(await heldBack(stage, old));
+  using _held = suspend(await freezeAtRestart(stage, old));
   const refusal = await untilEffect('The refusal of a failover', stage, async () => {
     const { reason = '', remedy = '' } = (await stage.stack.operator())?.decision ?? {};
     return reason.includes(`${names.join(' and ')} restarted`) ? `${reason}. ${remedy}` : null;
@@ -271,7 +271,7 @@ export const powerCutAfterCatchUp: Fault = inSteps(async (stage, steps) => {
     );
     steps.did(`${other.name} was frozen.`);
     using _frozen = suspend(other);
-    await frozen(other, signal);
+    await untilFrozen(other, signal);
     const enough = (await committed()) + SOLE_ACKNOWLEDGMENTS;
     await untilEffect(
       `Acknowledgments by ${lagging.name}`,

@@ -7,7 +7,7 @@ import { identify, isAlive, stateOf } from '../../common/system/processes.ts';
 import { Recording } from '../../dashboard/server/recording.ts';
 import type { Stage } from '../scenario.ts';
 import type { Stack } from '../stack/stack.ts';
-import { end, freeze } from './processes.ts';
+import { endProcess, freeze } from './processes.ts';
 import type { Victim } from './victims.ts';
 
 const LIMIT = { timeout: 20_000, skip: process.platform !== 'linux' };
@@ -42,12 +42,12 @@ const texts = (evidence: readonly string[]): readonly string[] =>
   evidence.map((text) => text.replace(/^\d+ ms: /, ''));
 
 test(
-  "end() kills the process, and its evidence lists the signal, then the exit, then the result of the caller's check",
+  "endProcess() kills the process, and its evidence lists the signal, then the exit, then the result of the caller's check",
   LIMIT,
   async (t) => {
     const { victim, choose } = await startVictim(t);
-    const proof = () => Promise.resolve('Another one runs.');
-    const { evidence, firstMs, lastMs } = await end(choose, 'SIGKILL', [proof])(STAGE);
+    const effect = () => Promise.resolve('Another one runs.');
+    const { evidence, firstMs, lastMs } = await endProcess(choose, 'SIGKILL', [effect])(STAGE);
     assert.equal(isAlive(victim), false);
     assert.deepEqual(texts(evidence), [
       `victim (pid ${victim.pid}) received SIGKILL.`,
@@ -63,7 +63,7 @@ test(
   LIMIT,
   async (t) => {
     const { choose } = await startVictim(t);
-    await assert.rejects(end(choose, 'SIGKILL', [never])(STAGE), /did not happen/);
+    await assert.rejects(endProcess(choose, 'SIGKILL', [never])(STAGE), /did not happen/);
   },
 );
 

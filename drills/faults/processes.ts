@@ -15,7 +15,7 @@ import {
   primaryMoved,
   restarted,
   type Choose,
-  type Proof,
+  type ExpectedEffect,
   type Victim,
 } from './victims.ts';
 
@@ -46,7 +46,7 @@ export function suspendSupervisor(pid: number): Disposable {
   return { [Symbol.dispose]: () => signalProcess(pid, 'SIGCONT') };
 }
 
-export async function gone(victim: Victim, signal: AbortSignal): Promise<void> {
+export async function untilExited(victim: Victim, signal: AbortSignal): Promise<void> {
   await untilEffect(
     `The exit of ${titleOf(victim)}`,
     { signal, everyMs: 5 },
@@ -56,12 +56,12 @@ export async function gone(victim: Victim, signal: AbortSignal): Promise<void> {
 
 /**
  * Terminates a process with a signal, bypassing its supervisor.
- * @param proofs checks that must pass after the process has exited
+ * @param effects checks that must pass after the process has exited
  */
-export const end = (
+export const endProcess = (
   choose: Choose,
   signal: 'SIGKILL' | 'SIGTERM',
-  proofs: readonly Proof[],
+  effects: readonly ExpectedEffect[],
 ): Fault =>
   inSteps(async (stage, steps) => {
     const victim = await choose(stage);
@@ -69,10 +69,10 @@ export const end = (
     const fromMs = stage.now();
     steps.did(`${titleOf(victim)} received ${signal}.`);
     signalGroup(victim.pid, signal);
-    await gone(victim, stage.signal);
+    await untilExited(victim, stage.signal);
     steps.saw('The process exited.');
     const broken = { fromMs, untilMs: stage.now(), ports };
-    for (const proof of proofs) steps.saw(await proof(stage, victim));
+    for (const effect of effects) steps.saw(await effect(stage, victim));
     return broken;
   });
 
@@ -88,7 +88,7 @@ interface Freeze {
   /** The minimum duration of the freeze, in milliseconds. */
   readonly forMs?: number;
   /** Checks that must pass before the process is resumed. */
-  readonly meanwhile?: readonly Proof[];
+  readonly meanwhile?: readonly ExpectedEffect[];
 }
 
 /** Stops a process with SIGSTOP, and later resumes it if it still exists. */
@@ -103,8 +103,8 @@ export const freeze = (choose: Choose, { forMs = 0, meanwhile = [] }: Freeze): F
     }, 20);
     steps.did(`${titleOf(victim)} was frozen.`);
     using _frozen = suspend(victim);
-    await frozen(victim, stage.signal);
-    for (const proof of meanwhile) steps.saw(await proof(stage, victim));
+    await untilFrozen(victim, stage.signal);
+    for (const effect of meanwhile) steps.saw(await effect(stage, victim));
     await steps.lasted(forMs);
     if (isAlive(victim)) steps.did('The process was resumed (SIGCONT).');
     else steps.saw('The supervisor terminated the frozen process.');
@@ -112,7 +112,7 @@ export const freeze = (choose: Choose, { forMs = 0, meanwhile = [] }: Freeze): F
   });
 
 /** Waits until SIGSTOP has stopped the whole process group, which takes time on a busy machine. */
-export async function frozen(victim: Victim, signal: AbortSignal): Promise<void> {
+export async function untilFrozen(victim: Victim, signal: AbortSignal): Promise<void> {
   await untilEffect(`The freeze of ${titleOf(victim)}`, { signal, everyMs: 5 }, () =>
     groupMembers(victim.pid).every(({ pid }) => stateOf(pid) !== 'runs'),
   );

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EdgeFault } from '../../dashboard/server/test-load.ts';
-import type { Damage, Fault, DrillContext, Stage } from '../scenario.ts';
+import type { FaultRecord, Fault, DrillContext, Stage } from '../scenario.ts';
 
 type StepsContext = Pick<DrillContext, 'now' | 'signal' | 'recording'>;
 
@@ -41,7 +41,7 @@ export class Steps {
     await sleep(Math.max(0, this.startedMs + ms - now()), undefined, { signal });
   }
 
-  damage(broken?: EdgeFault): Damage {
+  damage(broken?: EdgeFault): FaultRecord {
     const firstMs = this.startedMs;
     const lastMs = this.#lastMs ?? this.#stage.now();
     return { evidence: this.#evidence, firstMs, lastMs, ...(broken && { broken }) };

@@ -55,10 +55,10 @@ async function mastersOf({ stack }: Stage): Promise<readonly string[]> {
 }
 
 /** Waits for an expected effect of a fault. @returns a sentence that describes the effect */
-export type Proof = (stage: Stage, victim: Victim) => Promise<string>;
+export type ExpectedEffect = (stage: Stage, victim: Victim) => Promise<string>;
 
 /** Waits until the supervisor has restarted the process. */
-export const restarted: Proof = async ({ stack, signal }, { name, pid, born }) =>
+export const restarted: ExpectedEffect = async ({ stack, signal }, { name, pid, born }) =>
   await untilEffect(`The restart of ${name}`, { signal }, async () => {
     const found = await stack.process(name);
     const now = found?.state === 'running' ? identify(found.pid) : undefined;
@@ -66,7 +66,7 @@ export const restarted: Proof = async ({ stack, signal }, { name, pid, born }) =
     return isNew ? `${name} was restarted with pid ${now.pid}.` : null;
   });
 
-export const primaryMoved: Proof = (stage, { name }) => primaryMovedFrom(stage, name);
+export const primaryMoved: ExpectedEffect = (stage, { name }) => primaryMovedFrom(stage, name);
 
 /**
  * How long to wait before checking that the primary is unchanged. An unwanted failover would have
@@ -74,7 +74,7 @@ export const primaryMoved: Proof = (stage, { name }) => primaryMovedFrom(stage, 
  */
 const STAYS_MS = 8000;
 
-export const primaryStayed: Proof = async ({ stack, signal }, { name }) => {
+export const primaryStayed: ExpectedEffect = async ({ stack, signal }, { name }) => {
   await sleep(STAYS_MS, undefined, { signal });
   const now = (await stack.operator())?.primary ?? name;
   if (now !== name)
@@ -82,7 +82,7 @@ export const primaryStayed: Proof = async ({ stack, signal }, { name }) => {
   return `${name} is still the primary.`;
 };
 
-export const redisMasterMoved: Proof = (stage, { name }) =>
+export const redisMasterMoved: ExpectedEffect = (stage, { name }) =>
   untilEffect(`A Redis failover from ${name}`, stage, async () => {
     const other = (await mastersOf(stage)).find((one) => one !== name);
     return other === undefined ? null : `${other} is the Redis master.`;

@@ -3,7 +3,7 @@ import { signalGroup, signalProcess } from '../../common/system/processes.ts';
 import { portsFrom } from '../../platform/local/stack/layout.ts';
 import { setCut } from '../../platform/local/virtual-ip/cut.ts';
 import { agentStatus } from '../../platform/local/virtual-ip/status.ts';
-import type { Fault, Stage, Written } from '../scenario.ts';
+import type { Fault, Stage, DrillSpec } from '../scenario.ts';
 import { untilEffect } from '../stack/under-test.ts';
 import { saturateCpus } from './cpu.ts';
 import { whileProbing } from './outage-probe.ts';
@@ -53,7 +53,7 @@ interface Master {
   readonly dataDir: string;
 }
 
-interface Break {
+interface NginxFault {
   /** New connections are refused until the takeover, so a request may fail before it connects. */
   readonly refuses?: true;
   readonly inject: (master: Master, steps: Steps) => void | Promise<void>;
@@ -66,7 +66,7 @@ interface Break {
  * Then repairs nginx-0, and waits until the IP has moved back.
  */
 const failover =
-  ({ inject, repair, refuses }: Break): Fault =>
+  ({ inject, repair, refuses }: NginxFault): Fault =>
   async (stage) => {
     const { stack, now } = stage;
     const steps = new Steps(stage);
@@ -101,7 +101,7 @@ const failover =
     return { ...damage, outageMs: probed.outageMs };
   };
 
-const killed: Break = {
+const killed: NginxFault = {
   refuses: true,
   inject: ({ nginx, supervisorPid }, steps) => {
     // Freeze the supervisor, which would otherwise restart nginx before keepalived notices.
@@ -114,7 +114,7 @@ const killed: Break = {
   },
 };
 
-const frozen = (...parts: readonly ('keepalived' | 'nginx')[]): Break => ({
+const frozen = (...parts: readonly ('keepalived' | 'nginx')[]): NginxFault => ({
   inject: (master, steps) => {
     steps.did(`SIGSTOP was sent to ${parts.map((part) => master[part].name).join(' and ')}.`);
     for (const part of parts) signalGroup(master[part].pid, 'SIGSTOP');
@@ -125,7 +125,7 @@ const frozen = (...parts: readonly ('keepalived' | 'nginx')[]): Break => ({
   },
 });
 
-const cutOff: Break = {
+const cutOff: NginxFault = {
   inject: ({ dataDir }, steps) => {
     steps.did('nginx-0 was disconnected from the bridge, with its link still up.');
     return setCut(dataDir, 0, true);
@@ -206,13 +206,13 @@ const saturated = (forMs: number): Fault =>
     steps.saw(visitors.verdict());
   });
 
-const failsOver = (medianOutageMs: number): NonNullable<Written['bounds']> => ({
+const failsOver = (medianOutageMs: number): NonNullable<DrillSpec['bounds']> => ({
   failures: 'on the broken nginx',
   medianOutageMs,
 });
 
 /** The drills of the virtual IP. */
-export const VIRTUAL_IP: readonly Written[] = (
+export const VIRTUAL_IP: readonly DrillSpec[] = (
   [
     {
       name: 'virtual-ip-kill',
@@ -252,5 +252,5 @@ export const VIRTUAL_IP: readonly Written[] = (
       fault: saturated(600_000),
       onlyByName: true,
     },
-  ] satisfies readonly Written[]
+  ] satisfies readonly DrillSpec[]
 ).map((drill) => ({ ...drill, needs: 'virtual IP', prepare: masterHolds }));

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ConnectionOptions, RowDataPacket } from 'mysql2/promise';
 import { Problem } from '../../common/errors/problem.ts';
-import type { Shown } from '../api/history/entry.ts';
+import type { ObservedRow } from '../api/history/entry.ts';
 import { LARGE_SCHEMA, triggerOn } from '../production/schema.ts';
 import type { DrillContext } from '../scenario.ts';
 import { FLEET_DATABASE, primaryOf, withSql } from '../stack/table.ts';
@@ -87,7 +87,7 @@ export async function describeSessions(where: Where): Promise<string> {
   return `Before the fault, the primary had ${row?.['sessions']} sessions of SQL clients, and ${row?.['locking']} of them held row locks.`;
 }
 
-export const readEntries = async (where: Where): Promise<readonly Shown[]> =>
+export const readEntries = async (where: Where): Promise<readonly ObservedRow[]> =>
   (await onPrimary(where, `SELECT id, name FROM ${ENTRY}`)).map((row) => [
     Number(row['id']),
     String(row['name']),

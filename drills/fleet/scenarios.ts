@@ -1,7 +1,7 @@
 import { DRILL_LOAD } from '../api/load/load.ts';
 import { epochOf } from '../faults/failovers.ts';
 import { Steps } from '../faults/steps.ts';
-import type { Clients, Damage, Fault, DrillContext, Written } from '../scenario.ts';
+import type { Clients, FaultRecord, Fault, DrillContext, DrillSpec } from '../scenario.ts';
 import type { FleetClient } from './client.ts';
 import type { Host } from './connections.ts';
 import { describeSessions } from './database.ts';
@@ -63,13 +63,13 @@ const expectingFailovers = (
  * Returns the options shared by the drills with many SQL clients.
  * @param writers the number of writing clients, for display in the dashboard
  */
-const shared = (writers: number): Pick<Written, 'hasFleet' | 'onlyByName' | 'load'> => ({
+const shared = (writers: number): Pick<DrillSpec, 'hasFleet' | 'onlyByName' | 'load'> => ({
   hasFleet: true,
   onlyByName: true,
   load: { ...DRILL_LOAD, writers, readers: 0, contenders: 0 },
 });
 
-const manyConnections = <S extends DrillContext>(platform: FleetPlatform<S>): Written<S> => ({
+const manyConnections = <S extends DrillContext>(platform: FleetPlatform<S>): DrillSpec<S> => ({
   ...shared(CONNECTIONS),
   name: 'gateway-fleet',
   says: 'kill -9 of the primary while 1,000 SQL clients use the gateway, 200 of them in a transaction',
@@ -94,7 +94,7 @@ async function loseGateway<S extends DrillContext>(
   stage: S,
   fleet: Fleet,
   { silence }: FleetPlatform<S>,
-): Promise<Damage> {
+): Promise<FaultRecord> {
   const connect = (name: string, length: number, gateway: number): Promise<FleetClient[]> =>
     Promise.all(Array.from({ length }, (_, index) => fleet.connect(`${name}-${index}`, gateway)));
   const holders = await connect('holder', LOCKED_ROWS, LOST);
@@ -134,7 +134,7 @@ async function loseGateway<S extends DrillContext>(
   return { ...damage, evidence: [sessions, ...damage.evidence], lockedMs };
 }
 
-function lostGateway<S extends DrillContext>(platform: FleetPlatform<S>): Written<S> {
+function lostGateway<S extends DrillContext>(platform: FleetPlatform<S>): DrillSpec<S> {
   const pooled = 20;
   let fleet: Fleet;
   return {
@@ -158,4 +158,4 @@ function lostGateway<S extends DrillContext>(platform: FleetPlatform<S>): Writte
 /** The drills with SQL clients that run on both platforms. */
 export const fleetDrills = <S extends DrillContext>(
   platform: FleetPlatform<S>,
-): readonly Written<S>[] => [manyConnections(platform), lostGateway(platform)];
+): readonly DrillSpec<S>[] => [manyConnections(platform), lostGateway(platform)];

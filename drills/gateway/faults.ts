@@ -4,12 +4,12 @@ import { signalGroup } from '../../common/system/processes.ts';
 import type { Side } from '../../platform/local/links/link.ts';
 import type { Traveller } from '../../platform/local/links/links.ts';
 import { commitsBlocked } from '../faults/errant.ts';
-import { ofPrimary, primaryGets } from '../faults/failovers.ts';
+import { primaryFault, signalPrimary } from '../faults/failovers.ts';
 import { impair, linksBetween } from '../faults/links.ts';
 import {
   freeze,
-  frozen,
-  gone,
+  untilFrozen,
+  untilExited,
   kill,
   suspend,
   suspendSupervisor,
@@ -51,12 +51,12 @@ async function commitsWaiting(stage: Stage, sql: Connection): Promise<string> {
  * Kills the primary while the replicas have commits that were not acknowledged to any client.
  * Retrying those commits would apply them twice.
  */
-const killedDuringCommits: Fault = ofPrimary((stage, steps, victim) =>
+const killedDuringCommits: Fault = primaryFault((stage, steps, victim) =>
   withSql(stage.stack, victim.name, async (sql) => {
     using _acknowledgments = cut(stage, ['replicas'], victim, 'to');
     steps.saw(await commitsWaiting(stage, sql));
     kill(victim, steps);
-    await gone(victim, stage.signal);
+    await untilExited(victim, stage.signal);
   }),
 );
 
@@ -64,14 +64,14 @@ const killedDuringCommits: Fault = ofPrimary((stage, steps, victim) =>
  * Sends SIGTERM to the primary while commits wait for a replica. During shutdown, MySQL reports
  * such commits as successful although no replica has received them.
  */
-const terminatedDuringCommits: Fault = ofPrimary((stage, steps, victim, promoted) =>
+const terminatedDuringCommits: Fault = primaryFault((stage, steps, victim, promoted) =>
   withSql(stage.stack, victim.name, async (sql) => {
     using _replication = cut(stage, ['replicas'], victim, 'both');
     steps.saw(await commitsWaiting(stage, sql));
     steps.did(`${victim.name} received SIGTERM.`);
     signalGroup(victim.pid, 'SIGTERM');
     await promoted();
-    await gone(victim, stage.signal);
+    await untilExited(victim, stage.signal);
   }),
 );
 
@@ -87,7 +87,7 @@ const partitioned: Fault = inSteps(async (stage, steps) => {
 
 export type NamedFault = readonly [name: string, fault: Fault];
 
-const KILL: NamedFault = ['kill -9 of the primary', primaryGets('SIGKILL')];
+const KILL: NamedFault = ['kill -9 of the primary', signalPrimary('SIGKILL')];
 const KILL_DURING_COMMITS: NamedFault = [
   'kill -9 of the primary during commits',
   killedDuringCommits,
@@ -137,7 +137,7 @@ export const FIVE_KILLS: readonly NamedFault[] = [
 
 export const LOCAL_FLEET: FleetPlatform<Stage> = {
   host: ({ stack }) => onThisMachine(stack),
-  killPrimary: primaryGets('SIGKILL'),
+  killPrimary: signalPrimary('SIGKILL'),
   silence: async (stage, steps, meanwhile) => {
     const victim = await named(`gateway-${LOST}`)(stage);
     // Freeze the supervisor too. Otherwise, it would kill the frozen gateway, and so close the
@@ -145,7 +145,7 @@ export const LOCAL_FLEET: FleetPlatform<Stage> = {
     using _supervisor = suspendSupervisor((await stage.stack.status()).pid);
     steps.did(`${victim.name} and its supervisor were frozen.`);
     using _gateway = suspend(victim);
-    await frozen(victim, stage.signal);
+    await untilFrozen(victim, stage.signal);
     await meanwhile();
     steps.did('Both were resumed (SIGCONT).');
   },

@@ -1,7 +1,13 @@
 import { reasonOf } from '../../common/terminal/reports.ts';
 import { checkHistory } from '../api/history/check.ts';
-import { textOf, type End, type Entry, type Invocation, type Shown } from '../api/history/entry.ts';
-import { countsOf, type Counts } from '../api/history/violation.ts';
+import {
+  formatHistory,
+  type End,
+  type Entry,
+  type Invocation,
+  type ObservedRow,
+} from '../api/history/entry.ts';
+import { countsOf, type ViolationCounts } from '../api/history/violation.ts';
 import { isWrite, type TimedRequest } from '../api/load/requests.ts';
 import type { Clients, Reports, Stage } from '../scenario.ts';
 import { onPrimary } from './database.ts';
@@ -94,15 +100,15 @@ export class Journal {
   }
 
   /** The history checker's verdict on one client's part of the history. */
-  check(client: string, finalRows: readonly Shown[]): Counts {
+  check(client: string, finalRows: readonly ObservedRow[]): ViolationCounts {
     const entries: readonly Entry[] = this.#entries.filter(({ process }) => process === client);
     const rows = finalRows.filter(([, name]) => name?.startsWith(`${client} `));
-    const { wrong } = checkHistory(textOf(client, entries, { time: this.#now(), rows }));
+    const { wrong } = checkHistory(formatHistory(client, entries, { time: this.#now(), rows }));
     return countsOf(wrong.map(({ kind }) => kind));
   }
 
   /** Formats the result of `check` as a sentence, with the client's write and error counts. */
-  describe(client: string, finalRows: readonly Shown[]): string {
+  describe(client: string, finalRows: readonly ObservedRow[]): string {
     const { lost, duplicated, wrongReads } = this.check(client, finalRows);
     const requests = this.requests.filter(({ worker }) => worker === client);
     const succeeded = requests.filter(({ failure }) => failure === null);
@@ -143,7 +149,7 @@ export function runClients(stage: Stage, reports: Reports, workload: Workload): 
       return { startedMs, endedMs, all: journal.requests };
     },
     inspect: async () => {
-      const rows = (await onPrimary(stage, finalRows)).map((row): Shown => [
+      const rows = (await onPrimary(stage, finalRows)).map((row): ObservedRow => [
         Number(row['id']),
         String(row['name']),
         Number(row['value']),

@@ -1,6 +1,6 @@
 import { DRILL_LOAD } from '../api/load/load.ts';
 import { fleetDrills } from '../fleet/scenarios.ts';
-import type { Written } from '../scenario.ts';
+import type { DrillSpec } from '../scenario.ts';
 import { installDjango, startDjango } from './applications/django.ts';
 import { VISITORS } from './applications/visitors.ts';
 import { findWordpress, startWordpress } from './applications/wordpress.ts';
@@ -13,7 +13,7 @@ import { EVERY_FAULT, FIVE_KILLS, inSequence, LOCAL_FLEET, type NamedFault } fro
  * they require extra toolchains.
  * @param writers the number of writing clients, for display in the dashboard
  */
-const shared = (writers: number): Partial<Written> => ({
+const shared = (writers: number): Partial<DrillSpec> => ({
   onlyByName: true,
   needs: 'links',
   load: { ...DRILL_LOAD, writers, readers: 0, contenders: 0 },
@@ -25,9 +25,9 @@ const shared = (writers: number): Partial<Written> => ({
  * then near the end of the stack's logs.
  */
 function untilFailure(
-  start: NonNullable<Written['clients']>,
+  start: NonNullable<DrillSpec['clients']>,
   faults: readonly NamedFault[],
-): Pick<Written, 'clients' | 'fault'> {
+): Pick<DrillSpec, 'clients' | 'fault'> {
   let hasFailed = false;
   return {
     clients: (stage, { write, onEnd }) => {
@@ -45,7 +45,7 @@ function untilFailure(
 }
 
 /** Drills in which ordinary MySQL clients, with no holdfast-specific code, use the gateway. */
-export const GATEWAY: readonly Written[] = [
+export const GATEWAY: readonly DrillSpec[] = [
   ...fleetDrills(LOCAL_FLEET),
   {
     ...shared(5),

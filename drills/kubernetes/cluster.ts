@@ -21,7 +21,7 @@ import type { SqlSession } from '../harness/sql.ts';
 import { openSession } from '../queries.ts';
 import type { Fault, DrillContext } from '../scenario.ts';
 import { untilHealthy, type StackUnderTest } from '../stack/under-test.ts';
-import { refusalOfShards, type Common, type Stages } from '../stages.ts';
+import { refusalOfShards, type SharedContext, type Stages } from '../stages.ts';
 import type { Commands } from './commands.ts';
 import { problemsOfCluster } from './health.ts';
 import { Kubectl } from './kubectl.ts';
@@ -41,7 +41,10 @@ export interface ClusterStage extends DrillContext {
 export type ClusterFault = Fault<ClusterStage>;
 
 /** Runs all drills against the existing installation, which is not removed afterward. */
-export function clusterStages(options: ClusterOptions, common: Common): Stages<ClusterStage> {
+export function clusterStages(
+  options: ClusterOptions,
+  common: SharedContext,
+): Stages<ClusterStage> {
   let found: Cluster | undefined;
   return {
     stageFor: async ({ name, hasFleet }) => {
@@ -125,7 +128,7 @@ export class Cluster extends InstalledStack implements StackUnderTest {
   }
 
   async waitForHealth(timeoutMs: number, signal: AbortSignal): Promise<void> {
-    const look = async (): Promise<readonly string[]> => {
+    const poll = async (): Promise<readonly string[]> => {
       const [snapshot, operator] = await Promise.all([
         this.snapshot(signal),
         this.operator(signal),
@@ -133,6 +136,6 @@ export class Cluster extends InstalledStack implements StackUnderTest {
       return problemsOfCluster(snapshot, operator, this.memberNames, this.hasApi);
     };
     const silent = 'the Kubernetes API is not responding';
-    await untilHealthy({ look, silent, timeoutMs, everyMs: HEALTH_EVERY_MS }, signal);
+    await untilHealthy({ poll, silent, timeoutMs, everyMs: HEALTH_EVERY_MS }, signal);
   }
 }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
-import { commandLine, demand, runCommand } from './commands.ts';
+import { commandLine, requireCommands, runCommand } from './commands.ts';
 
 test('replaces {node} in a command with the name of the node', () => {
   const commands = { 'node-kill': 'n={node}; off "${n#node}" {node}' };
@@ -12,10 +12,13 @@ test('replaces {node} in a command with the name of the node', () => {
 
 test('if a drill needs a shell command that is not configured, the error names the environment variable to set', () => {
   assert.throws(
-    () => demand({ 'node-kill': 'off {node}' }, 'node-kill', 'node-start'),
+    () => requireCommands({ 'node-kill': 'off {node}' }, 'node-kill', 'node-start'),
     /This drill needs HOLDFAST_NODE_START='COMMAND \{node\}' in its environment/,
   );
-  assert.throws(() => demand({}, 'api-stop'), /This drill needs HOLDFAST_API_STOP='COMMAND' in/);
+  assert.throws(
+    () => requireCommands({}, 'api-stop'),
+    /This drill needs HOLDFAST_API_STOP='COMMAND' in/,
+  );
 });
 
 test("a drill's command runs in a shell, and a failed command throws an error that includes the command's stderr", async () => {

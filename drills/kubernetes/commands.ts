@@ -43,7 +43,7 @@ export function commandLine(commands: Commands, name: CommandName, node: string)
  * Checks that the user has supplied these commands. Call it before injecting a fault.
  * @throws Problem if one is missing
  */
-export function demand(commands: Commands, ...names: readonly CommandName[]): void {
+export function requireCommands(commands: Commands, ...names: readonly CommandName[]): void {
   for (const name of names) commandLine(commands, name, '');
 }
 

@@ -2,13 +2,13 @@ import { componentOf, startsOf } from '../../platform/kubernetes/objects.ts';
 import { SERVERS, signalServer } from '../../platform/kubernetes/status/processes.ts';
 import type { CpuShortage } from '../faults/cpu-shortage.ts';
 import type { ClusterStage } from './cluster.ts';
-import { demand, runCommand } from './commands.ts';
+import { requireCommands, runCommand } from './commands.ts';
 import { pidsOf, role } from './roles.ts';
 
 /** Throttles every node that has a pod of the installation. */
 export const THROTTLED_NODES: CpuShortage<ClusterStage> = {
   throttle: async ({ stack, signal }) => {
-    demand(stack.commands, 'node-throttle', 'node-unthrottle');
+    requireCommands(stack.commands, 'node-throttle', 'node-unthrottle');
     const nodes = new Set((await stack.pods(signal)).flatMap(({ spec }) => spec.nodeName ?? []));
     await using throttled = new AsyncDisposableStack();
     for (const node of nodes) {

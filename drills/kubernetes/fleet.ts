@@ -7,7 +7,7 @@ import type { Host } from '../fleet/connections.ts';
 import { CLIENT_PROGRAM } from '../fleet/local.ts';
 import { LOST, SURVIVOR, type FleetPlatform } from '../fleet/scenarios.ts';
 import type { ClusterStage } from './cluster.ts';
-import { demand, runCommand } from './commands.ts';
+import { requireCommands, runCommand } from './commands.ts';
 import { Kubectl } from './kubectl.ts';
 import { NODE_FAULTS, nodeOf, primaryTo } from './nodes.ts';
 import { containerKill } from './pods.ts';
@@ -107,7 +107,7 @@ export const CLUSTER_FLEET: FleetPlatform<ClusterStage> = {
   host: inPod,
   killPrimary: containerKill(role('mysql-primary')),
   prepareLoss: async (stage) => {
-    demand(stage.stack.commands, fail, restore);
+    requireCommands(stage.stack.commands, fail, restore);
     const lost = nodeOf(await gatewayPod(stage, LOST));
     if (lost === nodeOf(await gatewayPod(stage, SURVIVOR)))
       throw new Problem(

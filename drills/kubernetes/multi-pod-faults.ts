@@ -10,7 +10,7 @@ import { inSteps } from '../faults/steps.ts';
 import { afterComparison } from '../faults/switchover.ts';
 import { primaryOf } from '../stack/table.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
-import { demand, runCommand } from './commands.ts';
+import { requireCommands, runCommand } from './commands.ts';
 import { allRestarted, leaderMoved, primaryMoved } from './expected-effects.ts';
 import { DELETION } from './pods.ts';
 import { leaderOf, pidsOf, role } from './roles.ts';
@@ -129,7 +129,7 @@ const AFTER_KILL_S = 10;
 /** Kills the primary's mysqld while the Kubernetes API server is down. */
 export const apiAway: ClusterFault = inSteps(async (stage, steps) => {
   const { stack, signal } = stage;
-  demand(stack.commands, 'api-stop', 'api-start');
+  requireCommands(stack.commands, 'api-stop', 'api-start');
   const primary = role('mysql-primary');
   const victim = await primary.choose(stage);
   const leader = await leaderOf(stage);
@@ -193,7 +193,7 @@ export const replicasWiped: ClusterFault = inSteps(async (stage, steps) => {
  * @param to the new primary; by default the operator chooses the best candidate
  * @returns the operator's response
  */
-export async function orderSwitchover(
+export async function requestSwitchover(
   stage: ClusterStage,
   to?: string,
   force = false,
@@ -206,6 +206,6 @@ export async function orderSwitchover(
 export const forcedSwitchover: ClusterFault = inSteps(async (stage, steps) => {
   const old = await primaryOf(stage.stack, stage.signal);
   steps.did(`Requesting a forced switchover; the current primary is ${old}.`);
-  steps.saw(`Operator response: ${await orderSwitchover(stage, undefined, true)}`);
+  steps.saw(`Operator response: ${await requestSwitchover(stage, undefined, true)}`);
   steps.saw(await primaryMoved(stage, old));
 });

@@ -4,9 +4,9 @@ import { isOver, podsOf, type Pod } from '../../platform/kubernetes/objects.ts';
 import { inSteps } from '../faults/steps.ts';
 import { primaryOf } from '../stack/table.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
-import { demand, runCommand, type CommandName } from './commands.ts';
+import { requireCommands, runCommand, type CommandName } from './commands.ts';
 import { allRestarted, nodeLost, primaryMoved } from './expected-effects.ts';
-import { orderSwitchover } from './multi-pod-faults.ts';
+import { requestSwitchover } from './multi-pod-faults.ts';
 import { leaderOf } from './roles.ts';
 
 /** The node faults, each with the commands that inject and undo it. */
@@ -30,7 +30,7 @@ export const nodesFail = (
 ): ClusterFault =>
   inSteps(async (stage, steps) => {
     const { stack, signal } = stage;
-    demand(stack.commands, fail, restore);
+    requireCommands(stack.commands, fail, restore);
     const primary = await primaryOf(stack, signal);
     const nodes = await choose(stage, await stack.pod(primary, signal));
     const hit = (await stack.pods(signal)).filter(
@@ -109,7 +109,7 @@ export async function primaryTo(
   }
   if (members.includes(primary)) return;
   stage.note(`Preparing the drill: switchover to ${to}.`);
-  await orderSwitchover(stage, to);
+  await requestSwitchover(stage, to);
   await primaryMoved(stage, primary);
   await stack.waitForHealth(MOVE_MS, signal);
 }

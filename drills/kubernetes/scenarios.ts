@@ -1,10 +1,10 @@
 import { CLUSTER_LOAD } from '../api/load/load.ts';
-import { twoAtRandom, type Kind } from '../chaos/faults.ts';
+import { twoAtRandom, type FaultGenerator } from '../chaos/faults.ts';
 import { longTransaction } from '../faults/clients.ts';
 import { cpuShortageDrills } from '../faults/cpu-shortage.ts';
 import { NO_FAULT } from '../faults/no-fault.ts';
 import { fleetDrills } from '../fleet/scenarios.ts';
-import { scenariosOf, type Bounds, type Written } from '../scenario.ts';
+import { scenariosOf, type Bounds, type DrillSpec } from '../scenario.ts';
 import type { ClusterStage } from './cluster.ts';
 import { THROTTLED_NODES } from './cpu-shortage.ts';
 import { CLUSTER_FLEET } from './fleet.ts';
@@ -39,7 +39,7 @@ function boundsOf({ name }: Role, medianWriteGapMs: number): Partial<Bounds> {
   return name === 'mysql-primary' ? { longestWriteGapMs: 2000, medianWriteGapMs } : {};
 }
 
-const PODS: readonly Written<ClusterStage>[] = ROLES.flatMap((role) => [
+const PODS: readonly DrillSpec<ClusterStage>[] = ROLES.flatMap((role) => [
   {
     name: `pod-delete-${role.name}`,
     says: `kubectl delete pod: ${role.name}`,
@@ -61,12 +61,12 @@ const PODS: readonly Written<ClusterStage>[] = ROLES.flatMap((role) => [
 ]);
 
 /** Random faults that need nothing but kubectl. */
-export const CLUSTER_KINDS: readonly Kind<ClusterStage>[] = PODS.map(
+export const CLUSTER_KINDS: readonly FaultGenerator<ClusterStage>[] = PODS.map(
   ({ name, fault, bounds }) =>
     () => ({ name, fault, failures: bounds?.failures ?? 'none' }),
 );
 
-const NODES = Object.values(NODE_FAULTS).flatMap((fault): readonly Written<ClusterStage>[] => [
+const NODES = Object.values(NODE_FAULTS).flatMap((fault): readonly DrillSpec<ClusterStage>[] => [
   {
     name: fault.fail,
     says: `the node with the primary and one nginx pod ${fault.says} until Kubernetes marks it not ready`,
@@ -83,7 +83,7 @@ const NODES = Object.values(NODE_FAULTS).flatMap((fault): readonly Written<Clust
   },
 ]);
 
-const WHOLE: readonly Written<ClusterStage>[] = [
+const OTHERS: readonly DrillSpec<ClusterStage>[] = [
   {
     name: 'container-kill-redis',
     says: 'kill -9 of one Redis server; also for redis.layer=double and sharded',
@@ -181,6 +181,6 @@ const WHOLE: readonly Written<ClusterStage>[] = [
 
 /** All drills on Kubernetes, in the order in which `holdfast drill` lists them. */
 export const CLUSTER_SCENARIOS = scenariosOf(
-  [...PODS, ...NODES, ...WHOLE, ...fleetDrills(CLUSTER_FLEET), ...VIRTUAL_IP_DRILLS],
+  [...PODS, ...NODES, ...OTHERS, ...fleetDrills(CLUSTER_FLEET), ...VIRTUAL_IP_DRILLS],
   { bounds: BOUNDS, load: CLUSTER_LOAD },
 );

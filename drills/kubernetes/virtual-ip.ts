@@ -15,10 +15,10 @@ import { NOTICED_MS } from '../api/load/requests.ts';
 import { saturateCpus } from '../faults/cpu.ts';
 import { whileProbing } from '../faults/outage-probe.ts';
 import { inSteps, type Steps } from '../faults/steps.ts';
-import type { Written } from '../scenario.ts';
+import type { DrillSpec } from '../scenario.ts';
 import { untilEffect } from '../stack/under-test.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
-import { demand, runCommand } from './commands.ts';
+import { requireCommands, runCommand } from './commands.ts';
 import { containerRestarted } from './expected-effects.ts';
 import { Kubectl } from './kubectl.ts';
 import { primaryTo, NODE_FAULTS, type NodeFault } from './nodes.ts';
@@ -161,7 +161,7 @@ const nodeAway =
   (fault: NodeFault): ClusterFault =>
   (stage) => {
     const { commands } = stage.stack;
-    demand(commands, fault.fail, fault.restore);
+    requireCommands(commands, fault.fail, fault.restore);
     return masterAway(`its node ${fault.says}`, (_stage, { node }, step) =>
       runCommand(commands, fault[step], node),
     )(stage);
@@ -250,7 +250,7 @@ const takeover = { failures: 'on the broken nginx', medianOutageMs: 500 } as con
  */
 const LIGHT_LOAD = { ...CLUSTER_LOAD, writers: 2, readers: 4, contenders: 2 };
 
-const DRILLS: readonly Written<ClusterStage>[] = [
+const DRILLS: readonly DrillSpec<ClusterStage>[] = [
   {
     name: 'virtual-ip-kill',
     says: 'kill -9 of the nginx that holds the virtual IP',
@@ -289,7 +289,7 @@ const DRILLS: readonly Written<ClusterStage>[] = [
 ];
 
 /** These drills require an installation with `edge.virtualIp.enabled`. */
-export const VIRTUAL_IP_DRILLS: readonly Written<ClusterStage>[] = DRILLS.map((drill) => ({
+export const VIRTUAL_IP_DRILLS: readonly DrillSpec<ClusterStage>[] = DRILLS.map((drill) => ({
   prepare,
   onlyByName: true,
   ...(drill.bounds?.medianOutageMs !== undefined && { load: LIGHT_LOAD }),

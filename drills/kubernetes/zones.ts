@@ -2,7 +2,7 @@ import { WORKLOADS, ZONE_LABEL } from '../../common/deployment/kubernetes.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import { podsOf, type Node, type Pod } from '../../platform/kubernetes/objects.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
-import { demand } from './commands.ts';
+import { requireCommands } from './commands.ts';
 import { primaryTo, NODE_FAULTS, nodesFail } from './nodes.ts';
 import { leaderOf } from './roles.ts';
 
@@ -42,7 +42,7 @@ async function layoutOf({ stack, signal }: ClusterStage): Promise<Layout> {
 
 /** Moves the primary to the zone of the active operator, so that both are lost together. */
 export async function primaryInZoneOfLeader(stage: ClusterStage): Promise<void> {
-  demand(stage.stack.commands, 'node-kill', 'node-start');
+  requireCommands(stage.stack.commands, 'node-kill', 'node-start');
   const { zones, zoneOf } = await layoutOf(stage);
   const zone = zoneOf((await leaderOf(stage)).pod);
   await primaryTo(stage, (node) => zones.get(node) === zone);

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { checkHistory } from '../api/history/check.ts';
-import { textOf, type Entry } from '../api/history/entry.ts';
-import type { Wrong } from '../api/history/violation.ts';
+import { formatHistory, type Entry } from '../api/history/entry.ts';
+import type { Violation } from '../api/history/violation.ts';
 import { CONNECTIONS, Fleet } from '../fleet/fleet.ts';
 import { onThisMachine } from '../fleet/local.ts';
 import type { Bounds, Findings, DrillContext } from '../scenario.ts';
@@ -17,7 +17,7 @@ interface Background extends AsyncDisposable {
   readonly check: (
     bounds: Bounds,
     file: string,
-  ) => Promise<Findings & { readonly wrong: readonly Wrong[] }>;
+  ) => Promise<Findings & { readonly wrong: readonly Violation[] }>;
 }
 
 /**
@@ -38,7 +38,7 @@ export async function startBackground(stage: DrillContext): Promise<Background |
     check: async ({ failures }, file) => {
       const { all } = await fleet.stop();
       const { rows, evidence, complaints } = await fleet.inspect();
-      const history = textOf('fleet', entries, { time: stage.now(), rows });
+      const history = formatHistory('fleet', entries, { time: stage.now(), rows });
       writeFileSync(file, history);
       return {
         wrong: checkHistory(history).wrong,

@@ -122,9 +122,9 @@ export class Stack implements StackUnderTest {
   }
 
   async waitForHealth(timeoutMs: number, signal: AbortSignal): Promise<void> {
-    const look = async (): Promise<readonly string[]> => problemsOf(await this.status());
+    const poll = async (): Promise<readonly string[]> => problemsOf(await this.status());
     await untilHealthy(
-      { look, silent: 'the supervisor is not responding', timeoutMs, everyMs: 100 },
+      { poll, silent: 'the supervisor is not responding', timeoutMs, everyMs: 100 },
       signal,
     );
   }

@@ -59,8 +59,8 @@ export const untilEffect = <T extends object | string | number | boolean>(
 
 interface HealthWait {
   /** @returns the current health problems, or an empty list if the stack is healthy */
-  readonly look: () => Promise<readonly string[]>;
-  /** The problem to report if `look` rejects. */
+  readonly poll: () => Promise<readonly string[]>;
+  /** The problem to report if `poll` rejects. */
   readonly silent: string;
   readonly timeoutMs: number;
   readonly everyMs: number;
@@ -68,14 +68,14 @@ interface HealthWait {
 
 /** Polls until the stack is healthy. @throws Unhealthy if problems remain at the timeout */
 export async function untilHealthy(
-  { look, silent, timeoutMs, everyMs }: HealthWait,
+  { poll, silent, timeoutMs, everyMs }: HealthWait,
   signal: AbortSignal,
 ): Promise<void> {
   let missing: readonly string[] = [];
   try {
     await until({ what: 'Recovery of the stack', timeoutMs, everyMs, signal }, async () => {
       missing = [silent];
-      missing = await look();
+      missing = await poll();
       return missing.length === 0 ? true : null;
     });
   } catch (error) {

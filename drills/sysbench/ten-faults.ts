@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { purgeBinlogs, wiped } from '../faults/data.ts';
-import { epochOf, ofPrimary, promotedAfter, primaryGets } from '../faults/failovers.ts';
-import { end, freeze, kill, switchover } from '../faults/processes.ts';
+import { purgeBinlogs, replicaWiped } from '../faults/data.ts';
+import { epochOf, primaryFault, promotedAfter, signalPrimary } from '../faults/failovers.ts';
+import { endProcess, freeze, kill, switchover } from '../faults/processes.ts';
 import { inSteps, type Steps } from '../faults/steps.ts';
 import { named, primary, replica, restarted } from '../faults/victims.ts';
 import type { Fault, Stage } from '../scenario.ts';
@@ -45,7 +45,7 @@ async function commitLargeTransaction(stage: Stage, steps: Steps, name: string):
 }
 
 const killedAfterLargeCommit: Fault = async (stage) => {
-  const damage = await ofPrimary(async (_stage, steps, victim) => {
+  const damage = await primaryFault(async (_stage, steps, victim) => {
     await commitLargeTransaction(stage, steps, victim.name);
     kill(victim, steps);
   })(stage);
@@ -64,19 +64,19 @@ const primaryFrozen: Fault = async (stage) => {
 /** Purges the binary logs and wipes a replica, which must then be cloned while DDL is running. */
 const reseed: Fault = async (stage) => {
   await purgeBinlogs(stage, await primaryOf(stage.stack, stage.signal));
-  return await wiped(stage);
+  return await replicaWiped(stage);
 };
 
 /** The faults, each with the number of promotions that it is expected to cause. */
 const FAULTS: readonly (readonly [name: string, fault: Fault, promotions: 0 | 1])[] = [
-  ['kill -9 of the primary', primaryGets('SIGKILL'), 1],
-  ['kill -9 of a replica', end(replica, 'SIGKILL', [restarted]), 0],
+  ['kill -9 of the primary', signalPrimary('SIGKILL'), 1],
+  ['kill -9 of a replica', endProcess(replica, 'SIGKILL', [restarted]), 0],
   ['a switchover', switchover, 1],
   ['a frozen replica', freeze(replica, { forMs: 5000 }), 0],
   ['a frozen primary', primaryFrozen, 1],
-  ['kill -9 of the operator', end(named('operator'), 'SIGKILL', [restarted]), 0],
-  ['SIGTERM to a replica', end(replica, 'SIGTERM', [restarted]), 0],
-  ['SIGTERM to the primary', primaryGets('SIGTERM'), 1],
+  ['kill -9 of the operator', endProcess(named('operator'), 'SIGKILL', [restarted]), 0],
+  ['SIGTERM to a replica', endProcess(replica, 'SIGTERM', [restarted]), 0],
+  ['SIGTERM to the primary', signalPrimary('SIGTERM'), 1],
   ['kill -9 of the primary after a commit of 200 MB', killedAfterLargeCommit, 1],
   ["the loss of a replica's data, which is re-seeded", reseed, 0],
 ];

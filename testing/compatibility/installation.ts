@@ -13,7 +13,7 @@ import type { Context, Database, FaultKind, Holdfast, Row } from './row.ts';
 const HEAL_MS = 120_000;
 
 /** A running local stack, operated as a user would: by commands and signals. */
-export class Installation {
+export class OperatedStack {
   readonly #context: Context;
   readonly #stack: Stack;
   #reloads = 0;
@@ -85,15 +85,15 @@ export class Installation {
 }
 
 /** Starts a stack with its own ports and data. Afterwards, only its logs remain, in `logs`. */
-export async function withInstallation<T>(
+export async function withStack<T>(
   context: Context,
   { settings, logs }: { readonly settings: Row['settings']; readonly logs: string },
-  use: (installation: Installation) => Promise<T>,
+  use: (stack: OperatedStack) => Promise<T>,
 ): Promise<T> {
   const own = await OwnStack.create({});
   Object.assign(own.env, { HOLDFAST_DATABASE_ONLY: 'true' }, settings);
   try {
-    return await use(new Installation(context, await own.start(context.signal)));
+    return await use(new OperatedStack(context, await own.start(context.signal)));
   } finally {
     await own.end();
     for (const path of ['gateway-0', 'gateway-1', 'operator'].map(pathsIn(own.dataDir).log))

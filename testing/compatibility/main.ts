@@ -16,7 +16,7 @@ import { missingToolchains } from '../../drills/gateway/toolchains.ts';
 import { hardware } from '../figures/tables/record.ts';
 import { testPrograms } from '../harness/servers.ts';
 import { Stock } from '../oracle/servers/stock.ts';
-import { withInstallation } from './installation.ts';
+import { withStack } from './installation.ts';
 import { FULL_RUN, pageOf, tableOf, type FaultCounts } from './page.ts';
 import { FAULTS, type Context, type Row } from './row.ts';
 import { ROWS } from './rows/index.ts';
@@ -80,14 +80,10 @@ async function run(trials: readonly Trial[]): Promise<void> {
   for (const [index, group] of groups.entries()) {
     const logs = join(options.out, `stack-${index + 1}`);
     note(`Starting a stack for ${group.map(({ row }) => row.id).join(', ')}. Logs: ${logs}`);
-    await withInstallation(
-      context,
-      { settings: group[0]?.row.settings, logs },
-      async (installation) => {
-        for (const trial of group) await trial.setUp(installation, stock);
-        await runFaults(context, installation, group, faults);
-      },
-    );
+    await withStack(context, { settings: group[0]?.row.settings, logs }, async (stack) => {
+      for (const trial of group) await trial.setUp(stack, stock);
+      await runFaults(context, stack, group, faults);
+    });
   }
 }
 

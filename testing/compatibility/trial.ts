@@ -2,7 +2,7 @@ import { until } from '../../common/async/wait.ts';
 import { reasonOf } from '../../common/terminal/reports.ts';
 import type { Stock } from '../oracle/servers/stock.ts';
 import { compare, mirror, type Comparison } from './compare.ts';
-import type { Installation } from './installation.ts';
+import type { OperatedStack } from './installation.ts';
 import type { Client, Context, Database, FaultKind, Row, Totals, Workload } from './row.ts';
 
 export interface Result {
@@ -32,8 +32,8 @@ export class Trial implements AsyncDisposable {
     this.#note = (text) => note(`${row.id}: ${text}`);
   }
 
-  async setUp(installation: Installation, stock: Stock): Promise<void> {
-    const database = await installation.createDatabase(this.row);
+  async setUp(stack: OperatedStack, stock: Stock): Promise<void> {
+    const database = await stack.createDatabase(this.row);
     const run = this.#client.compare;
     if (run !== undefined) {
       const copy = await mirror(stock, database);
@@ -44,7 +44,7 @@ export class Trial implements AsyncDisposable {
     this.#database = database;
   }
 
-  async start({ holdfast }: Installation): Promise<void> {
+  async start({ holdfast }: OperatedStack): Promise<void> {
     if (this.#database === undefined) return;
     this.#workload = await this.#client.start?.(this.#database, holdfast);
     await this.settle();
@@ -93,12 +93,12 @@ export class Trial implements AsyncDisposable {
 /** Runs all clients concurrently, and injects the faults one at a time. */
 export async function runFaults(
   { note, signal }: Context,
-  installation: Installation,
+  stack: OperatedStack,
   trials: readonly Trial[],
   faults: readonly FaultKind[],
 ): Promise<void> {
   await using running = new AsyncDisposableStack();
-  for (const trial of trials) await running.use(trial).start(installation);
+  for (const trial of trials) await running.use(trial).start(stack);
   const ready = async (): Promise<void> => {
     const wait = { what: 'Waiting for open transactions', timeoutMs: 60_000, everyMs: 5, signal };
     // Do not wait for a failed client, which may never open another transaction.
@@ -107,11 +107,11 @@ export async function runFaults(
   for (const [index, fault] of faults.entries()) {
     note(`Fault ${index + 1} of ${faults.length}: ${fault}`);
     await Promise.all(trials.map((trial) => trial.prepare(fault)));
-    await installation.inject(fault, ready);
+    await stack.inject(fault, ready);
     await Promise.all(trials.map((trial) => trial.settle()));
   }
   await Promise.all(trials.map((trial) => trial.finish()));
-  note(await installation.recoveries());
+  note(await stack.recoveries());
 }
 
 export const hasPassed = ({ comparison = 'same', errors, totals }: Result): boolean =>

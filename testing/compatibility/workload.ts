@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../common/terminal/reports.ts';
-import type { Shown } from '../../drills/api/history/entry.ts';
+import type { ObservedRow } from '../../drills/api/history/entry.ts';
 import type { Launch } from '../../drills/gateway/child.ts';
 import { Journal } from '../../drills/gateway/journal.ts';
 import { Application, HOLD_MS } from './application.ts';
@@ -50,7 +50,7 @@ export class ItemWorkload implements Workload {
     await Promise.all(this.#running);
     const { asRoot, account } = this.#database;
     const rows = (await asRoot(`SELECT id, name, value FROM ${account.database}.items`)).map(
-      (row): Shown => [Number(row['id']), String(row['name']), Number(row['value'])],
+      (row): ObservedRow => [Number(row['id']), String(row['name']), Number(row['value'])],
     );
     const counts = WORKERS.map((worker) => this.#journal.check(worker, rows));
     return {

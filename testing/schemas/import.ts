@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { argvOf, run } from '../../common/system/run.ts';
 import { mysqldump } from '../../data/import/testing/source.ts';
 import { testPrograms } from '../harness/servers.ts';
-import type { Bed } from './test-bed.ts';
+import type { TestBed } from './test-bed.ts';
 
 /** mysqldump's comment before each table, which also precedes the table's rows and triggers. */
 const SECTION =
@@ -26,7 +26,7 @@ function without(dump: string, lines: readonly number[]): string {
 
 /** Loads a dump with the `mysql` client. @returns the lines that failed */
 async function loadOnStock(
-  { stock }: Bed,
+  { stock }: TestBed,
   file: string,
   database: string,
 ): Promise<readonly number[]> {
@@ -51,7 +51,7 @@ async function loadOnStock(
  * Imports a dump of the stock server. mysqldump rounds FLOAT values and omits generated ones, so the
  * oracle is what a stock server makes of the same file. An import may refuse a table by its line.
  */
-export async function importDatabase(bed: Bed, database: string): Promise<void> {
+export async function importDatabase(bed: TestBed, database: string): Promise<void> {
   const file = join(bed.directory, `${database}.sql`);
   const target = `${database}_imported`;
   await mysqldump(file, [

@@ -2,13 +2,13 @@ import { qualified } from '../../common/sql/quote.ts';
 import type { Ended } from '../../drills/harness/cli.ts';
 import type { Session } from '../../drills/sql/schemas/generate.ts';
 import { applyToStock } from './apply.ts';
-import type { Bed } from './test-bed.ts';
+import type { TestBed } from './test-bed.ts';
 
 const stemsIn = (text: string): readonly string[] => text.match(/s\d+_(?:t\d|log|view)/g) ?? [];
 
 /** Drops the tables and views that a refusal names, and the views of those tables. @returns whether it names any */
 async function dropRefused(
-  bed: Bed,
+  bed: TestBed,
   database: string,
   { stdout, stderr }: Ended,
 ): Promise<boolean> {
@@ -41,7 +41,7 @@ async function dropRefused(
  * migration may refuse a table by its name, and then starts again without it.
  */
 export async function migrate(
-  bed: Bed,
+  bed: TestBed,
   database: string,
   earlier: readonly Session[],
   later: readonly Session[],

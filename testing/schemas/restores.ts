@@ -5,14 +5,14 @@ import { startPrivateMysqld } from '../../data/backup/private-mysqld.ts';
 import { connectSql } from '../../drills/harness/sql.ts';
 import { testPrograms } from '../harness/servers.ts';
 import { type Content, contentOf } from './content.ts';
-import type { Bed } from './test-bed.ts';
+import type { TestBed } from './test-bed.ts';
 
 /** The stock server's content of each database. */
 export type Expected = ReadonlyMap<string, Content>;
 
 /** Restores a new data directory, and reads it on a server of its own. */
 export async function restoreEverything(
-  bed: Bed,
+  bed: TestBed,
   expected: Expected,
   path: string,
   options: readonly string[],
@@ -49,7 +49,7 @@ export async function restoreEverything(
 
 /** Restores a copy of a database, and then the database itself after it was dropped. */
 export async function restoreDatabase(
-  bed: Bed,
+  bed: TestBed,
   database: string,
   content: Content,
   at: string,
@@ -65,7 +65,7 @@ export async function restoreDatabase(
 
 /** Restores a copy of a table, and then the table itself after it was dropped. */
 export async function restoreTable(
-  bed: Bed,
+  bed: TestBed,
   [database, table]: readonly [string, string],
   lines: readonly string[],
   at: string,

@@ -7,7 +7,7 @@ import type { Content } from './content.ts';
 import { importDatabase } from './import.ts';
 import { migrate } from './migration.ts';
 import { type Expected, restoreDatabase, restoreEverything, restoreTable } from './restores.ts';
-import { Bed, MEMBERS } from './test-bed.ts';
+import { TestBed, MEMBERS } from './test-bed.ts';
 
 /* Sends schemas through every path on which holdfast copies data, and compares each copy with a stock server. */
 
@@ -53,7 +53,10 @@ interface Database {
   readonly schemas: readonly (readonly [seed: number, sessions: readonly Session[]])[];
 }
 
-async function createDatabases(bed: Bed, schemas: Run['schemas']): Promise<readonly Database[]> {
+async function createDatabases(
+  bed: TestBed,
+  schemas: Run['schemas'],
+): Promise<readonly Database[]> {
   const databases: Database[] = [];
   for (const [index, group] of groupsOf([...schemas], SCHEMAS_PER_DATABASE).entries()) {
     const name = `generated_${index}`;
@@ -66,7 +69,7 @@ async function createDatabases(bed: Bed, schemas: Run['schemas']): Promise<reado
 }
 
 async function write(
-  bed: Bed,
+  bed: TestBed,
   databases: readonly Database[],
   select: typeof earlier,
 ): Promise<void> {
@@ -84,7 +87,7 @@ async function write(
   bed.log(`gateway: refused ${counts.refusals} of ${counts.statements} statements`);
 }
 
-const serverIds = ({ stack }: Bed): Promise<readonly string[]> =>
+const serverIds = ({ stack }: TestBed): Promise<readonly string[]> =>
   Promise.all(
     MEMBERS.map(async (member) => (await stack.query('SELECT @@server_uuid', member)).join()),
   );
@@ -92,7 +95,7 @@ const serverIds = ({ stack }: Bed): Promise<readonly string[]> =>
 /** The cluster repairs a replica and retries a backup by itself, after which only these events show the fault. */
 const FAULTS = ['DATA_DIFFERS', 'APPLIER_FAILED', 'BACKUP_FAILED'];
 
-async function reportFaults(bed: Bed): Promise<void> {
+async function reportFaults(bed: TestBed): Promise<void> {
   const { stdout } = await bed.holdfast('events', '--json');
   const { events } = JSON.parse(stdout) as { events: readonly HistoryEntry[] };
   for (const { code, at, text } of events)
@@ -100,7 +103,7 @@ async function reportFaults(bed: Bed): Promise<void> {
 }
 
 /** Has a replica re-seeded, by writing to it. @returns its name */
-async function reseed(bed: Bed): Promise<string> {
+async function reseed(bed: TestBed): Promise<string> {
   const { stack } = bed;
   const member = (await stack.primary()) === MEMBERS[2] ? MEMBERS[1] : MEMBERS[2];
   const before = (await serverIds(bed)).join();
@@ -128,7 +131,7 @@ const needsBackups = (paths: readonly string[]): boolean =>
 
 /** Writes the schemas through the gateway. @returns what the stock server has afterward */
 async function fill(
-  bed: Bed,
+  bed: TestBed,
   databases: readonly Database[],
   paths: readonly string[],
 ): Promise<Expected> {
@@ -150,7 +153,7 @@ export async function runSchemas({
   tables,
   log,
 }: Run): Promise<readonly string[]> {
-  await using bed = await Bed.start(log);
+  await using bed = await TestBed.start(log);
   // A migration writes its own databases on the stock server.
   const onlyMigrates = paths.every((path) => path === 'migration' || path === 'verify');
   const databases = onlyMigrates ? [] : await createDatabases(bed, schemas);

@@ -26,7 +26,7 @@ const SHOWN_LINES = 8;
 const CATCH_UP_SECONDS = 120;
 
 /** A stack, a stock server as its oracle, and the differences that were found between them. */
-export class Bed implements AsyncDisposable {
+export class TestBed implements AsyncDisposable {
   readonly stock: PlainServer;
   readonly stack: TestStack;
   /** For files that are deleted with the bed. */
@@ -34,14 +34,14 @@ export class Bed implements AsyncDisposable {
   readonly findings: string[] = [];
   readonly log: (line: string) => void;
 
-  private constructor(stock: PlainServer, stack: TestStack, log: Bed['log']) {
+  private constructor(stock: PlainServer, stack: TestStack, log: TestBed['log']) {
     this.stock = stock;
     this.stack = stack;
     this.directory = dirname(stack.dataDir);
     this.log = log;
   }
 
-  static async start(log: Bed['log']): Promise<Bed> {
+  static async start(log: TestBed['log']): Promise<TestBed> {
     const directory = temporaryDirectory('holdfast-');
     writeFileSync(join(directory, 'holdfast.yaml'), SETTINGS);
     const env = {
@@ -58,7 +58,7 @@ export class Bed implements AsyncDisposable {
       'the time zones',
       async () => (await stack.query('SELECT 1 FROM mysql.time_zone LIMIT 1')).length > 0,
     );
-    return new Bed(stock, stack, log);
+    return new TestBed(stock, stack, log);
   }
 
   stockLogin(database: string): ConnectionOptions {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import type { Shown } from './entry.ts';
+import type { ObservedRow } from './entry.ts';
 import {
   create,
   kindsIn,
@@ -10,7 +10,7 @@ import {
   replace,
   wrongIn,
   type Span,
-  type Told,
+  type Exchange,
 } from './testing.ts';
 
 const RUNS = { numRuns: 300 };
@@ -32,7 +32,10 @@ const step: fc.Arbitrary<Step> = fc.record({
 });
 
 /** Builds a linearizable history of one row, in which the steps take effect 10 ms apart. */
-function seenOf(steps: readonly Step[]): { operations: readonly Told[]; final: readonly Shown[] } {
+function seenOf(steps: readonly Step[]): {
+  operations: readonly Exchange[];
+  final: readonly ObservedRow[];
+} {
   let state: number | 'deleted' = 1;
   const operations = [create([0, 5], [7, 'a', 1])];
   for (const [index, { kind, beforeMs, afterMs, hasResponse }] of steps.entries()) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkHistory } from './check.ts';
-import type { Shown } from './entry.ts';
+import type { ObservedRow } from './entry.ts';
 import {
   create,
   kindsIn,
@@ -10,7 +10,7 @@ import {
   read,
   remove,
   replace,
-  told,
+  exchange,
   verdictOf,
   wrongIn,
 } from './testing.ts';
@@ -86,7 +86,7 @@ test('accepts a missing row if its delete got no response, but reports the row a
 });
 
 test('duplicated: reports a row or ID that appears twice in the final table, in a list response, or across responses', () => {
-  const twice: readonly Shown[] = [A1, A1_AGAIN];
+  const twice: readonly ObservedRow[] = [A1, A1_AGAIN];
   const expected = 'duplicated: Row a exists 2 times, as ids 7, 8.';
   assert.ok(wrongIn([CREATED], twice).includes(expected));
   assert.ok(wrongIn([create([0, null], A1)], twice).includes(expected));
@@ -102,7 +102,7 @@ test('duplicated: reports a row or ID that appears twice in the final table, in 
 });
 
 test('invented: reports a value that was never written, came from a rejected write, or was read before its write was sent', () => {
-  const found = (operations: Parameters<typeof wrongIn>[0], final: readonly Shown[]) =>
+  const found = (operations: Parameters<typeof wrongIn>[0], final: readonly ObservedRow[]) =>
     wrongIn(operations, final).filter((text) => text.startsWith('invented'));
   const stranger = ['invented: Id 9 is in the final table, but no client wrote it.'];
   assert.deepEqual(found([CREATED], [A1, [9, 'z', 1]]), stranger);
@@ -201,14 +201,14 @@ test('own write: a read that sends the cookie returned by a write must see that 
 test('stale: reports a list response that omits an acknowledged row at its start, middle or end', () => {
   const names = ['a', 'b', 'c', 'd'];
   const rows = names.map((row, index) => create([0, 10], [index + 1, row, 1]));
-  const final = names.map((row, index): Shown => [index + 1, row, 1]);
+  const final = names.map((row, index): ObservedRow => [index + 1, row, 1]);
   const ab = final.slice(0, 2);
   const bc = final.slice(1, 3);
   const missing = (name: string) => [
     `stale: Row ${name}: value 1 was acknowledged 10 ms before read 5 of p, which did not return ` +
       'the row.',
   ];
-  const shown = (shownRows: readonly Shown[], more: object) =>
+  const shown = (shownRows: readonly ObservedRow[], more: object) =>
     wrongIn([...rows, page([20, 30], shownRows, more)], final);
   assert.deepEqual(shown(ab, { limit: 2 }), []);
   assert.deepEqual(shown(final.slice(0, 3).toSpliced(1, 1), { limit: 2 }), missing('b'));
@@ -216,9 +216,9 @@ test('stale: reports a list response that omits an acknowledged row at its start
   assert.deepEqual(shown(bc, { limit: 2, start: 1 }), []);
   assert.deepEqual(shown(bc, { limit: 3, start: 1 }), missing('d'));
   const first = page([20, 30], [[1, 'a', 1]], { limit: 1, next: 'x' });
-  const after = (shownRows: readonly Shown[]) =>
+  const after = (shownRows: readonly ObservedRow[]) =>
     wrongIn(
-      [...rows, first, told('page', [40, 50], { after: 'x', limit: 2, rows: shownRows })],
+      [...rows, first, exchange('page', [40, 50], { after: 'x', limit: 2, rows: shownRows })],
       final,
     );
   assert.deepEqual(after(bc), []);

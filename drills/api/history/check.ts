@@ -1,9 +1,9 @@
-import { parseLines } from './entry.ts';
-import { checkOrder } from './linearizable.ts';
+import { parseHistory } from './entry.ts';
+import { checkLinearizable } from './linearizable.ts';
 import { operationsIn } from './operations.ts';
 import { checkReads } from './reads.ts';
 import { checkFinal, rowsWritten } from './rows.ts';
-import type { Wrong } from './violation.ts';
+import type { Violation } from './violation.ts';
 
 /** The result of checking a history. */
 export interface HistoryVerdict {
@@ -13,7 +13,7 @@ export interface HistoryVerdict {
   readonly rows: number;
   /** The number of rows for which the linearizability search reached its limit. */
   readonly undecided: number;
-  readonly wrong: readonly Wrong[];
+  readonly wrong: readonly Violation[];
 }
 
 /**
@@ -22,9 +22,9 @@ export interface HistoryVerdict {
  * @throws Error if the history is truncated or malformed
  */
 export function checkHistory(text: string): HistoryVerdict {
-  const operations = operationsIn(parseLines(text));
+  const operations = operationsIn(parseHistory(text));
   const rows = rowsWritten(operations);
-  const order = checkOrder(operations);
+  const order = checkLinearizable(operations);
   return {
     writes: operations.writes.length,
     reads: operations.reads.filter(({ fresh }) => fresh === null).length,

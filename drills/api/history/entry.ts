@@ -18,7 +18,7 @@ export type Outcome = 'ok' | 'fail' | 'unknown';
  * A test row in a response or in the table. `name` is the `address` column without the prefix that
  * marks this test run's rows, or null if the address lacks that prefix.
  */
-export type Shown = readonly [id: number, name: string | null, value: number];
+export type ObservedRow = readonly [id: number, name: string | null, value: number];
 
 /** The header line of a history file. */
 interface Head {
@@ -74,7 +74,7 @@ export interface End {
   readonly position?: HistoryPosition;
   readonly etag?: string;
   /** The rows that a read returned, in order. Empty for a 404. */
-  readonly rows?: readonly Shown[];
+  readonly rows?: readonly ObservedRow[];
   /** The cursor of the next page, for a `page` request. */
   readonly next?: string;
   /** The `X-Freshness` header, which gives the reason why the response may be stale. */
@@ -85,7 +85,7 @@ export interface End {
 export interface Final {
   readonly type: 'final';
   readonly time: number;
-  readonly rows: readonly Shown[];
+  readonly rows: readonly ObservedRow[];
 }
 
 /** A dashboard event, recorded so that the drill can be replayed. The checks ignore it. */
@@ -97,7 +97,7 @@ interface RecordedEvent {
 export type Entry = Head | Invocation | End | Final | RecordedEvent;
 
 /** A parsed history file. */
-export interface Lines {
+export interface ParsedHistory {
   readonly head: Head;
   readonly invocations: readonly Invocation[];
   /** The outcomes by request number. */
@@ -112,7 +112,7 @@ const ENDS: ReadonlySet<string> = new Set<Outcome>(['ok', 'fail', 'unknown']);
  * @param text JSON lines
  * @throws Error that names the bad line, or what is missing
  */
-export function parseLines(text: string): Lines {
+export function parseHistory(text: string): ParsedHistory {
   const entries = text
     .split('\n')
     .flatMap((line, index) => (line === '' ? [] : [entryIn(line, index + 1)]));
@@ -134,7 +134,7 @@ export function parseLines(text: string): Lines {
 }
 
 /** Serializes a history, adding its header and final line. */
-export function textOf(
+export function formatHistory(
   marker: string,
   entries: readonly Entry[],
   final: Omit<Final, 'type'>,

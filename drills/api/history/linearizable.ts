@@ -1,6 +1,6 @@
 import { firstUnexplained, type Model } from '../../linearizability.ts';
 import { etagOf, type Operations, type Write } from './operations.ts';
-import type { Wrong } from './violation.ts';
+import type { Violation } from './violation.ts';
 
 /** The state of a row: not created yet, its current value, or deleted. */
 type State = number | 'new' | 'deleted';
@@ -19,7 +19,7 @@ type Input =
     };
 
 /** One operation on one row. */
-interface Timed {
+interface RowOperation {
   readonly input: Input;
   readonly startMs: number;
   /**
@@ -43,7 +43,7 @@ function apply(state: State, input: Input): State | undefined {
   return right === 'done' ? (input.value ?? 'deleted') : state;
 }
 
-const ROW: Model<State, Timed> = {
+const ROW: Model<State, RowOperation> = {
   initial: 'new',
   apply: (state, { input }) => apply(state, input),
   settledAt: ({ endMs }) => endMs,
@@ -55,11 +55,11 @@ const ROW: Model<State, Timed> = {
  * table.
  * @returns the violations, and the number of rows for which the search reached its limit
  */
-export function checkOrder(operations: Operations): {
+export function checkLinearizable(operations: Operations): {
   readonly undecided: number;
-  readonly wrong: readonly Wrong[];
+  readonly wrong: readonly Violation[];
 } {
-  const wrong: Wrong[] = [];
+  const wrong: Violation[] = [];
   let undecided = 0;
   for (const [row, timed] of operationsByRow(operations)) {
     const unexplained = firstUnexplained(timed, ROW);
@@ -67,7 +67,7 @@ export function checkOrder(operations: Operations): {
     else if (unexplained !== undefined)
       wrong.push({
         kind: 'not linearizable',
-        text: `Row ${row} of "${operations.marker}": ${why(unexplained, timed)}`,
+        text: `Row ${row} of "${operations.marker}": ${describeConflict(unexplained, timed)}`,
       });
   }
   return { undecided, wrong };
@@ -79,8 +79,8 @@ function operationsByRow({
   final,
   finalMs,
   etags,
-}: Operations): ReadonlyMap<string, readonly Timed[]> {
-  const rows = new Map<string, Timed[]>();
+}: Operations): ReadonlyMap<string, readonly RowOperation[]> {
+  const rows = new Map<string, RowOperation[]>();
   for (const write of writes) {
     const input = inputOf(write, etags);
     if (input === null) continue;
@@ -123,16 +123,16 @@ function inputOf(write: Write, etags: Operations['etags']): Input | null {
 
 const SHOWN_BEFORE = 8;
 
-function why(unexplained: Timed, timed: readonly Timed[]): string {
+function describeConflict(unexplained: RowOperation, timed: readonly RowOperation[]): string {
   const { input, endMs } = unexplained;
   const before = timed
     .filter((one) => one.input !== input && one.startMs <= endMs)
     .sort((a, b) => a.startMs - b.startMs)
     .slice(-SHOWN_BEFORE);
-  return `no serial order explains ${words(unexplained)} after ${before.map(words).join(', ')}.`;
+  return `no serial order explains ${describe(unexplained)} after ${before.map(describe).join(', ')}.`;
 }
 
-function words({ input, startMs, endMs }: Timed): string {
+function describe({ input, startMs, endMs }: RowOperation): string {
   const when = `(${startMs}–${endMs === Infinity ? '?' : endMs} ms)`;
   if (input.action !== 'change') return `${input.action} ${input.value ?? 'nothing'} ${when}`;
   const verb = input.value === null ? 'delete' : `replace by ${input.value}`;

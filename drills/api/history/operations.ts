@@ -1,5 +1,12 @@
-import type { End, Invocation, Lines, Outcome, HistoryPosition, Shown } from './entry.ts';
-import type { Wrong } from './violation.ts';
+import type {
+  End,
+  Invocation,
+  ParsedHistory,
+  Outcome,
+  HistoryPosition,
+  ObservedRow,
+} from './entry.ts';
+import type { Violation } from './violation.ts';
 
 /** A logical write, which combines all attempts with the same idempotency key. */
 export interface Write {
@@ -31,7 +38,7 @@ export interface Read {
    */
   readonly row: string | null;
   /** The returned rows, in order. Empty if nothing was found. */
-  readonly shown: readonly Shown[];
+  readonly shown: readonly ObservedRow[];
   /**
    * The `X-Freshness` header, which marks the response as possibly stale. Null if the header is
    * absent, in which case the response must be fresh.
@@ -63,19 +70,19 @@ export interface Operations {
   readonly writes: readonly Write[];
   readonly reads: readonly Read[];
   /** The rows that the table holds at the end, and when they were read. */
-  readonly final: readonly Shown[];
+  readonly final: readonly ObservedRow[];
   readonly finalMs: number;
   /** The row value that each ETag represents, keyed by {@link etagOf}. */
   readonly etags: ReadonlyMap<string, number>;
   /** Violations from responses that contradict each other regardless of timing. */
-  readonly contradictions: readonly Wrong[];
+  readonly contradictions: readonly Violation[];
 }
 
 /** The map key for an ETag. It includes the row because two rows can have the same ETag. */
 export const etagOf = (row: string, etag: string): string => `${row}\n${etag}`;
 
 /** Combines a history's request and response entries into logical operations. */
-export function operationsIn(lines: Lines): Operations {
+export function operationsIn(lines: ParsedHistory): Operations {
   const names = new Names(lines);
   const attempts = lines.invocations.map((invocation) => ({
     invocation,
@@ -107,7 +114,7 @@ class Names {
   readonly #ids = new Map<string, number>();
   readonly #contradictions = new Set<string>();
 
-  constructor({ invocations, ends, final }: Lines) {
+  constructor({ invocations, ends, final }: ParsedHistory) {
     for (const { op, action, row } of invocations) {
       const end = ends.get(op);
       const isCreated = action === 'create' && end?.type === 'ok';
@@ -117,7 +124,7 @@ class Names {
     for (const [id, name] of final.rows) this.#learn(id, name);
   }
 
-  get contradictions(): readonly Wrong[] {
+  get contradictions(): readonly Violation[] {
     return [...this.#contradictions].map((text) => ({ kind: 'duplicated', text }));
   }
 
@@ -171,7 +178,7 @@ function writeOf(names: Names, attempts: readonly Attempt[]): readonly Write[] {
 }
 
 /** Reports a violation if attempts with the same idempotency key got different responses. */
-function differentResponses(attempts: readonly Attempt[]): readonly Wrong[] {
+function differentResponses(attempts: readonly Attempt[]): readonly Violation[] {
   const responses = new Set(
     attempts
       .filter(hasResponse)

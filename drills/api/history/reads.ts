@@ -1,7 +1,7 @@
-import type { HistoryPosition, Shown } from './entry.ts';
+import type { HistoryPosition, ObservedRow } from './entry.ts';
 import type { Operations, Read, Write } from './operations.ts';
 import { neverWritten, wordsOf, type RowWrites } from './rows.ts';
-import type { Wrong } from './violation.ts';
+import type { Violation } from './violation.ts';
 
 /** The maximum time by which an ordinary read may lag behind an acknowledged write. */
 export const MAY_LAG_MS = 2000;
@@ -10,7 +10,7 @@ export const MAY_LAG_MS = 2000;
 export function checkReads(
   { reads }: Operations,
   rows: ReadonlyMap<string, RowWrites>,
-): readonly Wrong[] {
+): readonly Violation[] {
   const list = new List([...rows.values()], reads);
   return reads.flatMap((read) => {
     const named = [read.row, ...read.shown.map(([, name]) => name)].flatMap(
@@ -22,7 +22,7 @@ export function checkReads(
 }
 
 /** Reports a violation if a read omits a row or returns a staler value than allowed. */
-function tooOld(read: Read, row: RowWrites): readonly Wrong[] {
+function tooOld(read: Read, row: RowWrites): readonly Violation[] {
   const { name, shown, startMs, endMs, fresh } = read;
   const value = shown.find(([, other]) => other === row.row)?.[2] ?? null;
   // Skip a response with an `X-Freshness` header, which means that the response may be arbitrarily
@@ -58,9 +58,9 @@ const isUpTo = ([epoch, number]: HistoryPosition, [lastEpoch, last]: HistoryPosi
   epoch < lastEpoch || (epoch === lastEpoch && number <= last);
 
 /** Finds the violations that staleness cannot explain: invented values, wrong order, duplicates. */
-function wrongIn(read: Read, rows: ReadonlyMap<string, RowWrites>): readonly Wrong[] {
+function wrongIn(read: Read, rows: ReadonlyMap<string, RowWrites>): readonly Violation[] {
   const { name: readName, shown, endMs } = read;
-  const wrong: Wrong[] = [];
+  const wrong: Violation[] = [];
   let latest = '';
   for (const [id, name, value] of shown) {
     if (name === null) continue;
@@ -100,7 +100,7 @@ class List {
   readonly #rows: readonly ListedRow[];
   readonly #sold: ReadonlyMap<string, string>;
   /** Maps each cursor to the last row of the page that returned it. */
-  readonly #cursors: ReadonlyMap<string, Shown | undefined>;
+  readonly #cursors: ReadonlyMap<string, ObservedRow | undefined>;
 
   constructor(rows: readonly RowWrites[], reads: readonly Read[]) {
     this.#rows = rows

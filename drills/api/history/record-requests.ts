@@ -1,7 +1,15 @@
 import type { RowDataPacket } from 'mysql2/promise';
 import { API_PATH, HTTP } from '../../../common/names.ts';
 import type { LoadResponse, LoadRequest } from '../load/client.ts';
-import type { Action, End, Entry, Invocation, Outcome, HistoryPosition, Shown } from './entry.ts';
+import type {
+  Action,
+  End,
+  Entry,
+  Invocation,
+  Outcome,
+  HistoryPosition,
+  ObservedRow,
+} from './entry.ts';
 
 /* Converts HTTP requests and responses to history entries, independently of the workload. */
 
@@ -9,7 +17,10 @@ import type { Action, End, Entry, Invocation, Outcome, HistoryPosition, Shown } 
  * Records a request that is about to be sent.
  * @returns a function that records its response
  */
-export type Notes = (process: string, request: LoadRequest) => (response: LoadResponse) => void;
+export type RequestRecorder = (
+  process: string,
+  request: LoadRequest,
+) => (response: LoadResponse) => void;
 
 /**
  * Creates the history recorder for a workload.
@@ -17,7 +28,11 @@ export type Notes = (process: string, request: LoadRequest) => (response: LoadRe
  * @param now the drill's clock, in milliseconds
  * @param write called with each entry
  */
-export function takeNotes(marker: string, now: () => number, write: (entry: Entry) => void): Notes {
+export function recordRequests(
+  marker: string,
+  now: () => number,
+  write: (entry: Entry) => void,
+): RequestRecorder {
   let ops = 0;
   return (process, request) => {
     const op = (ops += 1);
@@ -120,7 +135,7 @@ export const storedIn = (rows: readonly RowDataPacket[]): readonly StoredPropert
   }));
 
 /** Converts rows from a response or from the table to the history format. */
-export const shownIn = (marker: string, items: readonly unknown[]): readonly Shown[] =>
+export const observedRows = (marker: string, items: readonly unknown[]): readonly ObservedRow[] =>
   items.map((item) => {
     const { id, address, land_size: value } = (item ?? {}) as Partial<StoredProperty>;
     return [Number(id), nameIn(marker, address), Number(value)];
@@ -171,7 +186,7 @@ type Link = string | readonly string[] | undefined;
 function readIn(marker: string, body: unknown, link: Link): Pick<End, 'rows' | 'next'> {
   const next = /[?&]after=([^&>]+)[^>]*>;\s*rel="next"/.exec(String(link ?? ''))?.[1];
   const items: readonly unknown[] = body === null ? [] : Array.isArray(body) ? body : [body];
-  return { rows: shownIn(marker, items), ...(next !== undefined && { next }) };
+  return { rows: observedRows(marker, items), ...(next !== undefined && { next }) };
 }
 
 /** Parses JSON, and returns undefined if it is invalid. */

@@ -1,6 +1,6 @@
-import type { Shown } from './entry.ts';
+import type { ObservedRow } from './entry.ts';
 import type { Operations, Read, Write } from './operations.ts';
-import type { Wrong } from './violation.ts';
+import type { Violation } from './violation.ts';
 
 /** All writes of one row. */
 export class RowWrites {
@@ -80,7 +80,7 @@ export const rowsWritten = ({ writes }: Operations): ReadonlyMap<string, RowWrit
 export function checkFinal(
   { final, reads }: Operations,
   rows: ReadonlyMap<string, RowWrites>,
-): readonly Wrong[] {
+): readonly Violation[] {
   const strangers = final
     .filter(([, name]) => name === null || !rows.has(name))
     .map(([id]) => invented(`Id ${id} is in the final table, but no client wrote it.`));
@@ -89,7 +89,7 @@ export function checkFinal(
   return [...strangers, ...lost, ...vanished(reads, rows, standing)];
 }
 
-function checkRow(row: RowWrites, standing: readonly Shown[]): readonly Wrong[] {
+function checkRow(row: RowWrites, standing: readonly ObservedRow[]): readonly Violation[] {
   if (standing.length > 1) {
     const ids = standing.map(([id]) => id).join(', ');
     return [
@@ -122,9 +122,9 @@ function checkRow(row: RowWrites, standing: readonly Shown[]): readonly Wrong[] 
 function vanished(
   reads: readonly Read[],
   rows: ReadonlyMap<string, RowWrites>,
-  standing: ReadonlyMap<string | null, readonly Shown[]>,
-): readonly Wrong[] {
-  const found = new Map<Write, Wrong>();
+  standing: ReadonlyMap<string | null, readonly ObservedRow[]>,
+): readonly Violation[] {
+  const found = new Map<Write, Violation>();
   for (const { name: read, shown } of reads) {
     for (const [, name, value] of shown) {
       const row = name === null ? undefined : rows.get(name);
@@ -143,7 +143,7 @@ const thereIs = (value: number | null): string =>
   value === null ? 'the row is missing' : `the value is ${value}`;
 
 /** Reports a violation if no client wrote the value, or if its write was rejected. */
-export function neverWritten(row: RowWrites, value: number, where: string): readonly Wrong[] {
+export function neverWritten(row: RowWrites, value: number, where: string): readonly Violation[] {
   const write = row.writeOf(value);
   if (write === undefined)
     return [invented(`Row ${row.row}: value ${value} ${where}, but no client wrote it.`)];
@@ -156,7 +156,7 @@ export function neverWritten(row: RowWrites, value: number, where: string): read
   ];
 }
 
-const invented = (text: string): Wrong => ({ kind: 'invented', text });
+const invented = (text: string): Violation => ({ kind: 'invented', text });
 
 /** Describes a write for a violation message. */
 export const wordsOf = ({ value }: Write): string =>

@@ -1,19 +1,19 @@
 import { checkHistory, type HistoryVerdict } from './check.ts';
 import {
-  textOf,
+  formatHistory,
   type Action,
   type End,
   type Entry,
   type Invocation,
   type Outcome,
   type HistoryPosition,
-  type Shown,
+  type ObservedRow,
 } from './entry.ts';
 
 /** Builders for test histories. Times are in milliseconds, and the final table is read at 1000. */
 
 /** One request and its response. Without `end`, its outcome is unknown. */
-export interface Told {
+export interface Exchange {
   readonly invoke: Omit<Invocation, 'type' | 'op'>;
   readonly end?: Omit<End, 'op' | 'process'>;
 }
@@ -21,14 +21,14 @@ export interface Told {
 /** The times of a request and its response. `toMs` is null if no response arrived. */
 export type Span = readonly [fromMs: number, toMs: number | null];
 
-interface More extends Partial<Omit<Invocation, 'type' | 'op' | 'time' | 'action' | 'newest'>> {
+interface Details extends Partial<Omit<Invocation, 'type' | 'op' | 'time' | 'action' | 'newest'>> {
   /** Whether the request demands the latest state. Defaults to true for reads. */
   readonly newest?: boolean;
   readonly status?: number;
   readonly type?: Outcome;
   readonly etag?: string;
   readonly fresh?: string;
-  readonly rows?: readonly Shown[];
+  readonly rows?: readonly ObservedRow[];
   readonly next?: string;
   /** The row ID in the response. */
   readonly made?: number;
@@ -44,7 +44,7 @@ const DONE: Readonly<Record<Action, number>> = {
 };
 
 /** Builds an operation of any kind, which succeeds unless `more` overrides that. */
-export function told(action: Action, [fromMs, toMs]: Span, more: More): Told {
+export function exchange(action: Action, [fromMs, toMs]: Span, more: Details): Exchange {
   const isRead = action === 'read' || action === 'page';
   const {
     status = DONE[action],
@@ -73,47 +73,55 @@ export function told(action: Action, [fromMs, toMs]: Span, more: More): Told {
 }
 
 /** Builds a request that creates a row with the given ID. Rows sort by name. */
-export const create = (span: Span, [id, row, value]: Shown, more: More = {}): Told =>
-  told('create', span, { row: row ?? '', value, sold: row ?? '', made: id, ...more });
+export const create = (span: Span, [id, row, value]: ObservedRow, more: Details = {}): Exchange =>
+  exchange('create', span, { row: row ?? '', value, sold: row ?? '', made: id, ...more });
 
-export const replace = (span: Span, [id, row, value]: Shown, more: More = {}): Told =>
-  told('replace', span, { id, row: row ?? '', value, sold: row ?? '', made: id, ...more });
+export const replace = (span: Span, [id, row, value]: ObservedRow, more: Details = {}): Exchange =>
+  exchange('replace', span, { id, row: row ?? '', value, sold: row ?? '', made: id, ...more });
 
-export const remove = (span: Span, id: number, more: More = {}): Told =>
-  told('delete', span, { id, ...more });
+export const remove = (span: Span, id: number, more: Details = {}): Exchange =>
+  exchange('delete', span, { id, ...more });
 
 type MaybeShown = readonly [id: number, row: string, value: number | null];
 
 /** Builds a single-row read. A null value produces a 404. */
-export const read = (span: Span, [id, row, value]: MaybeShown, more: More = {}): Told => {
+export const read = (span: Span, [id, row, value]: MaybeShown, more: Details = {}): Exchange => {
   const response =
     value === null ? { status: 404, rows: [] } : { rows: [[id, row, value]] as const };
-  return told('read', span, { id, ...response, ...more });
+  return exchange('read', span, { id, ...response, ...more });
 };
 
-export const page = (span: Span, rows: readonly Shown[], more: More = {}): Told =>
-  told('page', span, { start: 0, limit: 10, rows, ...more });
+export const page = (span: Span, rows: readonly ObservedRow[], more: Details = {}): Exchange =>
+  exchange('page', span, { start: 0, limit: 10, rows, ...more });
 
 /**
  * Serializes operations as a history file.
  * @param final the rows in the table at the end
  */
-export function linesOf(operations: readonly Told[], final: readonly Shown[]): string {
+export function linesOf(operations: readonly Exchange[], final: readonly ObservedRow[]): string {
   const entries = operations.flatMap(({ invoke, end }, index): readonly Entry[] => {
     const op = index + 1;
     const invocation = { type: 'invoke', op, ...invoke } as const;
     return end === undefined ? [invocation] : [invocation, { op, process: invoke.process, ...end }];
   });
-  return textOf('drill', entries, { time: 1000, rows: final });
+  return formatHistory('drill', entries, { time: 1000, rows: final });
 }
 
-export const verdictOf = (operations: readonly Told[], final: readonly Shown[]): HistoryVerdict =>
-  checkHistory(linesOf(operations, final));
+export const verdictOf = (
+  operations: readonly Exchange[],
+  final: readonly ObservedRow[],
+): HistoryVerdict => checkHistory(linesOf(operations, final));
 
 /** Returns the violations as text, such as `lost: Row a: …`. */
-export const wrongIn = (operations: readonly Told[], final: readonly Shown[]): readonly string[] =>
+export const wrongIn = (
+  operations: readonly Exchange[],
+  final: readonly ObservedRow[],
+): readonly string[] =>
   verdictOf(operations, final).wrong.map(({ kind, text }) => `${kind}: ${text}`);
 
 /** Returns the distinct kinds of violations, sorted. */
-export const kindsIn = (operations: readonly Told[], final: readonly Shown[]): readonly string[] =>
+export const kindsIn = (
+  operations: readonly Exchange[],
+  final: readonly ObservedRow[],
+): readonly string[] =>
   [...new Set(verdictOf(operations, final).wrong.map(({ kind }) => kind))].sort();

@@ -20,18 +20,18 @@ const COUNTED_AS = {
   'not linearizable': 'wrongReads',
 } as const;
 
-export type Kind = keyof typeof COUNTED_AS;
+export type ViolationKind = keyof typeof COUNTED_AS;
 
 /** A consistency violation and its description. */
-export interface Wrong {
-  readonly kind: Kind;
+export interface Violation {
+  readonly kind: ViolationKind;
   readonly text: string;
 }
 
 /** The violation totals in a report. */
-export type Counts = Readonly<Record<(typeof COUNTED_AS)[Kind], number>>;
+export type ViolationCounts = Readonly<Record<(typeof COUNTED_AS)[ViolationKind], number>>;
 
-export function countsOf(kinds: Iterable<Kind>): Counts {
+export function countsOf(kinds: Iterable<ViolationKind>): ViolationCounts {
   const counts = { lost: 0, duplicated: 0, wrongReads: 0 };
   for (const kind of kinds) counts[COUNTED_AS[kind]] += 1;
   return counts;

@@ -6,11 +6,11 @@ import { sharedNow } from '../../../dashboard/server/clock.ts';
 import type { LoadData, ShardOrder } from '../../../dashboard/server/test-load.ts';
 import { markedRows, removeRows } from '../../queries.ts';
 import { checkHistory } from '../history/check.ts';
-import { textOf } from '../history/entry.ts';
-import { isMarked, shownIn, type StoredProperty } from '../history/record-requests.ts';
-import { countsOf, type Kind } from '../history/violation.ts';
+import { formatHistory } from '../history/entry.ts';
+import { isMarked, observedRows, type StoredProperty } from '../history/record-requests.ts';
+import { countsOf, type ViolationKind } from '../history/violation.ts';
 import { beganAt, MARKER_PREFIX } from './load.ts';
-import type { CheckOrder, CheckReport } from './messages.ts';
+import type { CheckRequest, CheckReport } from './messages.ts';
 import { Primaries, TIMEOUT_MS } from './primaries.ts';
 
 /*
@@ -32,7 +32,7 @@ const data = workerData as LoadData;
 const { directory } = data;
 const report = (message: CheckReport): void => parentPort?.postMessage(message, []);
 /** The kind of each violation found so far. */
-const kinds: Kind[] = [];
+const kinds: ViolationKind[] = [];
 
 const primaries = new Primaries();
 primaries.add(0, data);
@@ -41,7 +41,7 @@ primaries.add(0, data);
  * Checks the request history of one round of test load against the rows on all shards. Waits while
  * a shard has no primary.
  */
-async function compare({ marker, entries }: CheckOrder) {
+async function compare({ marker, entries }: CheckRequest) {
   for (;;) {
     const reads = (await primaries.inUse(entries)).map((shard) =>
       primaries.on(shard, async (sql, known) => {
@@ -50,7 +50,10 @@ async function compare({ marker, entries }: CheckOrder) {
     );
     const shards = await Promise.all(reads);
     const rows = shards.flatMap((one) => one.rows);
-    const text = textOf(marker, entries, { time: sharedNow(), rows: shownIn(marker, rows) });
+    const text = formatHistory(marker, entries, {
+      time: sharedNow(),
+      rows: observedRows(marker, rows),
+    });
     const checked = { shards, rows, text, wrong: checkHistory(text).wrong };
     if (checked.wrong.length === 0) return checked;
     // Retry if the primary has changed, because an old primary lacks its successor's rows.
@@ -60,7 +63,7 @@ async function compare({ marker, entries }: CheckOrder) {
   }
 }
 
-async function check(order: CheckOrder): Promise<void> {
+async function check(order: CheckRequest): Promise<void> {
   const { marker } = order;
   const { shards, rows, text, wrong } = await compare(order);
   kinds.push(...wrong.map(({ kind }) => kind));
@@ -90,7 +93,7 @@ async function removeLeft(shard: number): Promise<void> {
 let last: Promise<unknown> = primaries
   .inUse()
   .then((shards) => Promise.all(shards.map(removeLeft)));
-parentPort?.on('message', (order: CheckOrder | ShardOrder) => {
+parentPort?.on('message', (order: CheckRequest | ShardOrder) => {
   if ('access' in order) primaries.add(order.shard, order.access);
   else last = last.then(() => check(order));
 });

@@ -9,7 +9,7 @@ import { programPath } from '../../../common/paths.ts';
 import type { Verdict } from '../../../dashboard/protocol.ts';
 import { sharedNow } from '../../../dashboard/server/clock.ts';
 import type { LoadData, LoadOrder, LoadReport } from '../../../dashboard/server/test-load.ts';
-import { PageLoad, writersOf } from './load.ts';
+import { DashboardLoad, writersOf } from './load.ts';
 import { NOTHING_FOUND, type CheckReport } from './messages.ts';
 import { Traffic } from './traffic.ts';
 
@@ -28,7 +28,7 @@ const traffic = new Traffic(sharedNow);
 const checker = new Worker(programPath('drills/api/live/checker.ts'), { workerData: data });
 const send = (report: LoadReport): void => parentPort?.postMessage(report, []);
 const onRefused = (status: number): void => send({ kind: 'refused', status });
-const load = new PageLoad({ ...data, onRefused }, traffic, (order) =>
+const load = new DashboardLoad({ ...data, onRefused }, traffic, (order) =>
   checker.postMessage(order, []),
 );
 

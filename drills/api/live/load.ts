@@ -2,10 +2,10 @@ import type { Load } from '../../../dashboard/protocol.ts';
 import { sharedNow } from '../../../dashboard/server/clock.ts';
 import type { LoadData } from '../../../dashboard/server/test-load.ts';
 import type { Entry } from '../history/entry.ts';
-import { takeNotes } from '../history/record-requests.ts';
+import { recordRequests } from '../history/record-requests.ts';
 import { DRILL_LOAD, startLoad, type Load as RunningLoad, type LoadOptions } from '../load/load.ts';
 import type { TimedRequest } from '../load/requests.ts';
-import type { CheckOrder } from './messages.ts';
+import type { CheckRequest } from './messages.ts';
 import type { Traffic } from './traffic.ts';
 
 const LOADS: Readonly<Record<Exclude<Load, 'off'>, LoadOptions>> = {
@@ -47,7 +47,7 @@ interface Clients extends Pick<LoadData, 'urls' | 'token' | 'patience'> {
   readonly onRefused: (status: number) => void;
 }
 
-interface Round extends CheckOrder {
+interface Round extends CheckRequest {
   readonly begunMs: number;
   readonly load: RunningLoad;
 }
@@ -56,16 +56,16 @@ interface Round extends CheckOrder {
  * The dashboard's test clients. They run in rounds. Each round writes its own rows, which the
  * checker verifies and deletes afterward.
  */
-export class PageLoad {
+export class DashboardLoad {
   readonly #data: Clients;
   readonly #traffic: Traffic;
-  readonly #check: (order: CheckOrder) => void;
+  readonly #check: (order: CheckRequest) => void;
   #load: Load = 'off';
   #round: Round | undefined;
   /** The number of rounds whose rows have not been deleted yet. */
   #unfinished = 0;
 
-  constructor(data: Clients, traffic: Traffic, check: (order: CheckOrder) => void) {
+  constructor(data: Clients, traffic: Traffic, check: (order: CheckRequest) => void) {
     this.#data = data;
     this.#traffic = traffic;
     this.#check = check;
@@ -119,7 +119,7 @@ export class PageLoad {
     const marker = `${MARKER_PREFIX} ${Date.now().toString(36)}`;
     const entries: Entry[] = [];
     const notes = this.#traffic.notesFor(
-      takeNotes(marker, sharedNow, (entry) => entries.push(entry)),
+      recordRequests(marker, sharedNow, (entry) => entries.push(entry)),
     );
     const onEnd = (request: TimedRequest): void => {
       const status = /^HTTP (401|429) /.exec(request.failure ?? '')?.[1];

@@ -5,7 +5,7 @@ import type { Entry } from '../history/entry.ts';
  * Asks the checker thread to verify the request history of one round of test traffic. All requests
  * of the round have finished.
  */
-export interface CheckOrder {
+export interface CheckRequest {
   /**
    * The prefix of the `address` column that identifies the rows written in this round of test
    * traffic.
@@ -18,7 +18,7 @@ export interface CheckOrder {
 export type CheckReport =
   | {
       readonly kind: 'compared';
-      readonly found: Findings;
+      readonly found: CheckTotals;
       /** Descriptions of this round's violations. */
       readonly wrong: readonly string[];
       /** The file in which the round's request history is saved if the checker found violations. */
@@ -28,13 +28,13 @@ export type CheckReport =
   | { readonly kind: 'removed' };
 
 /** The checker's results so far. */
-export type Findings = Pick<
+export type CheckTotals = Pick<
   Verdict,
   'lost' | 'twice' | 'wrongReads' | 'comparedAt' | 'comparedRows'
 >;
 
 /** The initial results, before the first round is verified. */
-export const NOTHING_FOUND: Findings = {
+export const NOTHING_FOUND: CheckTotals = {
   lost: 0,
   twice: 0,
   wrongReads: 0,

@@ -13,7 +13,7 @@ export const TIMEOUT_MS = 3000;
 const ER_NO_SUCH_TABLE = 1146;
 
 /** A shard's primary and epoch, as reported by its operator. */
-export interface Known {
+export interface PrimaryState {
   readonly primary: string | null;
   readonly epoch: number | null;
 }
@@ -30,7 +30,10 @@ export class Primaries {
    * Runs `act` on a shard's primary. Retries while there is no primary, or if the primary fails
    * meanwhile.
    */
-  async on<T>(shard: number, act: (sql: Connection, known: Known) => Promise<T>): Promise<T> {
+  async on<T>(
+    shard: number,
+    act: (sql: Connection, known: PrimaryState) => Promise<T>,
+  ): Promise<T> {
     for (;;) {
       try {
         const { sqlPorts, sqlPassword, sqlTls } = this.#accessTo(shard);
@@ -45,7 +48,7 @@ export class Primaries {
   }
 
   /** Whether a shard still has this primary and epoch. False if its operator does not respond. */
-  async isStill(shard: number, { primary, epoch }: Known): Promise<boolean> {
+  async isStill(shard: number, { primary, epoch }: PrimaryState): Promise<boolean> {
     const now = await this.#ask(shard).catch(() => undefined);
     return now?.primary === primary && now.epoch === epoch;
   }
@@ -70,8 +73,12 @@ export class Primaries {
     return access;
   }
 
-  async #ask(shard: number): Promise<Known> {
-    return (await fetchJson(this.#accessTo(shard).operatorPort, '/status', TIMEOUT_MS)) as Known;
+  async #ask(shard: number): Promise<PrimaryState> {
+    return (await fetchJson(
+      this.#accessTo(shard).operatorPort,
+      '/status',
+      TIMEOUT_MS,
+    )) as PrimaryState;
   }
 }
 

@@ -5,9 +5,9 @@ import {
   type Verdict,
 } from '../../../dashboard/protocol.ts';
 import type { EdgeFault } from '../../../dashboard/server/test-load.ts';
-import type { Notes } from '../history/record-requests.ts';
+import type { RequestRecorder } from '../history/record-requests.ts';
 import { isOnBroken, isWrite, type TimedRequest } from '../load/requests.ts';
-import type { Findings } from './messages.ts';
+import type { CheckTotals } from './messages.ts';
 
 /** The fields of a finished request that the statistics use. */
 export type Ended = Omit<TimedRequest, 'worker'>;
@@ -61,7 +61,7 @@ export class Traffic {
   }
 
   /** Wraps a history recorder so that in-flight writes are tracked too. */
-  notesFor(notes: Notes): Notes {
+  notesFor(notes: RequestRecorder): RequestRecorder {
     return (process, loadRequest) => {
       const ended = loadRequest.method === 'GET' ? undefined : this.sent();
       const note = notes(process, loadRequest);
@@ -130,7 +130,7 @@ export class Traffic {
   }
 
   /** Returns the totals over all requests so far. */
-  counts(): Omit<Verdict, keyof Findings | 'writers'> {
+  counts(): Omit<Verdict, keyof CheckTotals | 'writers'> {
     const endedWithEdge = this.#failures.length - this.#unexcused().length;
     const pauseMs = this.#lastAcknowledgedMs === null ? 0 : this.#now() - this.#lastAcknowledgedMs;
     const longest = this.#longestPauseMs;

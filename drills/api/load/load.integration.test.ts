@@ -6,10 +6,10 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PATH } from '../../../common/names.ts';
 import { checkHistory, type HistoryVerdict } from '../history/check.ts';
-import { textOf, type Entry } from '../history/entry.ts';
+import { formatHistory, type Entry } from '../history/entry.ts';
 import { MAY_LAG_MS } from '../history/reads.ts';
-import { shownIn, takeNotes } from '../history/record-requests.ts';
-import type { Kind } from '../history/violation.ts';
+import { observedRows, recordRequests } from '../history/record-requests.ts';
+import type { ViolationKind } from '../history/violation.ts';
 import { Client } from './client.ts';
 import { startLoad, type Load, type LoadOptions } from './load.ts';
 import { figuresOf, type Requests } from './requests.ts';
@@ -46,7 +46,7 @@ async function loaded(
 ): Promise<{ requests: Requests; verdict: HistoryVerdict; service: MemoryService }> {
   const service = await MemoryService.start(faults);
   const entries: Entry[] = [];
-  const notes = takeNotes('drill', now, (entry) => entries.push(entry));
+  const notes = recordRequests('drill', now, (entry) => entries.push(entry));
   const context = { urls: [service.url], marker: 'drill', now, notes, ...(random && { random }) };
   const load = startLoad(context, options);
   try {
@@ -56,10 +56,10 @@ async function loaded(
     await load.stop();
     await service.stop();
   }
-  const final = { time: now(), rows: shownIn('drill', service.properties) };
+  const final = { time: now(), rows: observedRows('drill', service.properties) };
   return {
     requests: await load.stop(),
-    verdict: checkHistory(textOf('drill', entries, final)),
+    verdict: checkHistory(formatHistory('drill', entries, final)),
     service,
   };
 }
@@ -93,23 +93,24 @@ const isRow =
   (address: string): boolean =>
     address === `drill ${row}`;
 
-const MISTAKES: readonly (readonly [does: string, Faults, Run, found: readonly Kind[]])[] = [
-  ['loses an acknowledged row', { forget: isRow(5) }, CREATING, ['lost']],
-  ['stores a row twice', { double: isRow(5) }, CREATING, ['duplicated']],
+const MISTAKES: readonly (readonly [does: string, Faults, Run, found: readonly ViolationKind[]])[] =
   [
-    'returns stale pages',
-    { stale: true },
-    { options: PLAIN, leastMs: MAY_LAG_MS + 1000 },
-    ['stale'],
-  ],
-  [
-    'ignores idempotency keys',
-    { forgetKeys: true },
-    { options: ALL },
-    ['idempotency', 'not linearizable'],
-  ],
-  ['acknowledges a change but skips it', { idle: 20 }, { options: ALL }, ['not linearizable']],
-];
+    ['loses an acknowledged row', { forget: isRow(5) }, CREATING, ['lost']],
+    ['stores a row twice', { double: isRow(5) }, CREATING, ['duplicated']],
+    [
+      'returns stale pages',
+      { stale: true },
+      { options: PLAIN, leastMs: MAY_LAG_MS + 1000 },
+      ['stale'],
+    ],
+    [
+      'ignores idempotency keys',
+      { forgetKeys: true },
+      { options: ALL },
+      ['idempotency', 'not linearizable'],
+    ],
+    ['acknowledges a change but skips it', { idle: 20 }, { options: ALL }, ['not linearizable']],
+  ];
 
 for (const [does, faults, run, found] of MISTAKES) {
   test(`the history checker detects an API that ${does}`, LIMIT, async () => {

@@ -5,10 +5,10 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HTTP } from '../../../common/names.ts';
-import { actionOf, idIn, jsonIn, type Notes } from '../history/record-requests.ts';
+import { actionOf, idIn, jsonIn, type RequestRecorder } from '../history/record-requests.ts';
 import { Client, type LoadResponse, type Registry } from './client.ts';
 import type { Requests, TimedRequest } from './requests.ts';
-import { Workload, type Move } from './workload.ts';
+import { Workload, type PlannedRequest } from './workload.ts';
 
 /** The number of clients, their request rate and their timeout. */
 export interface LoadOptions {
@@ -70,7 +70,7 @@ interface LoadContext {
   /** The drill's clock, in milliseconds. */
   readonly now: () => number;
   /** Records every request and response in the history. */
-  readonly notes: Notes;
+  readonly notes: RequestRecorder;
   /** Called when a request has ended. */
   readonly onEnd?: (request: TimedRequest) => void;
   /** The source of numbers in [0, 1) for choosing requests. Defaults to `Math.random`. */
@@ -156,7 +156,7 @@ interface Sender {
 }
 
 async function send(
-  move: Move,
+  move: PlannedRequest,
   { context, client, workload, worker }: Sender,
 ): Promise<TimedRequest> {
   const { now, notes, token } = context;
@@ -180,7 +180,10 @@ async function send(
 }
 
 /** Returns why a response counts as a failure, or null if it does not. */
-function failureOf({ request: sent, expected }: Move, response: LoadResponse): string | null {
+function failureOf(
+  { request: sent, expected }: PlannedRequest,
+  response: LoadResponse,
+): string | null {
   if (response.kind === 'broken') return response.reason;
   const { status, headers, text } = response;
   if (!expected.includes(status)) {

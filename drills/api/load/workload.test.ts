@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LoadResponse } from './client.ts';
 import { connection } from './testing.ts';
-import { Workload, type Move } from './workload.ts';
+import { Workload, type PlannedRequest } from './workload.ts';
 
 const respond = (status: number, headers: object = {}): LoadResponse => ({
   kind: 'whole',
@@ -12,7 +12,7 @@ const respond = (status: number, headers: object = {}): LoadResponse => ({
   connection: connection(1, 0),
 });
 const broken: LoadResponse = { kind: 'broken', reason: 'ECONNRESET', connection: null };
-const sent = ({ request: { method, path } }: Move): string => `${method} ${path}`;
+const sent = ({ request: { method, path } }: PlannedRequest): string => `${method} ${path}`;
 
 /** Creates a workload whose random numbers the test controls through `dice.at`. */
 function workload(): { readonly load: Workload; readonly dice: { at: number } } {

@@ -3,7 +3,7 @@ import { idIn, jsonIn } from '../history/record-requests.ts';
 import type { LoadResponse, LoadRequest, CompleteResponse } from './client.ts';
 
 /** A request that a client is about to send. */
-export interface Move {
+export interface PlannedRequest {
   readonly request: LoadRequest;
   /** Statuses that do not count as a failure. */
   readonly expected: readonly number[];
@@ -21,11 +21,11 @@ interface Row {
 }
 
 /** Per-client state. Only contenders, the clients that compete to write the same rows, use it. */
-interface Memory {
+interface ClientState {
   /** The client's last write that got a response, to be repeated with the same idempotency key. */
-  completed: Move | null;
+  completed: PlannedRequest | null;
   /** A write whose outcome is unknown, and how often it was sent. */
-  unclear: { readonly move: Move; readonly sent: number } | null;
+  unclear: { readonly move: PlannedRequest; readonly sent: number } | null;
   /** The path of the next page, from the client's last page response. */
   nextPage: string | null;
 }
@@ -58,7 +58,7 @@ export class Workload {
   readonly #random: () => number;
   readonly #recent: Row[] = [];
   readonly #contended: (Row | null)[] = Array.from({ length: CONTENDED_ROWS }, () => null);
-  readonly #memories = new Map<string, Memory>();
+  readonly #memories = new Map<string, ClientState>();
   #rows = 0;
   #values = 0;
   /** The read-your-writes cookie from the latest write of any client. */
@@ -76,7 +76,7 @@ export class Workload {
   /**
    * Chooses a writer's request: usually a create, sometimes an update or delete of a recent row.
    */
-  write(): Move {
+  write(): PlannedRequest {
     const dice = this.#random();
     const [row] = dice < 0.3 ? this.#recent.splice(this.#upTo(this.#recent.length), 1) : [];
     if (row === undefined) return this.#create('recent');
@@ -86,7 +86,7 @@ export class Workload {
   /**
    * Chooses a reader's request: a page or one row. Half of them carry the latest write's cookie.
    */
-  read(): Move {
+  read(): PlannedRequest {
     const headers = this.#random() < 0.5 ? this.#seen() : {};
     const row = this.#random() < 0.5 ? this.#recent[this.#upTo(this.#recent.length)] : undefined;
     return row === undefined ? this.#page(0, headers) : this.#readRow(row, headers);
@@ -96,7 +96,7 @@ export class Workload {
    * Chooses the next request for a client that competes for the same rows as others: a retry, a
    * conflicting write, or a read that may expose a bug.
    */
-  contend(worker: string): Move {
+  contend(worker: string): PlannedRequest {
     const memory = this.#memoryOf(worker);
     if (memory.unclear !== null) return memory.unclear.move;
     const place = this.#upTo(CONTENDED_ROWS);
@@ -116,7 +116,7 @@ export class Workload {
   }
 
   /** Updates the workload's state from a response. */
-  onResponse(worker: string, move: Move, response: LoadResponse): void {
+  onResponse(worker: string, move: PlannedRequest, response: LoadResponse): void {
     const { request, row } = move;
     const isClear = response.kind === 'whole' && response.status < 500;
     if (response.kind === 'whole') this.#learn(move, response);
@@ -129,7 +129,7 @@ export class Workload {
     if (!isClear && memory.unclear === null && request.method === 'POST') this.#giveUp(row);
   }
 
-  #learn({ request, row }: Move, { status, headers, text }: CompleteResponse): void {
+  #learn({ request, row }: PlannedRequest, { status, headers, text }: CompleteResponse): void {
     const cookie = headers['set-cookie']?.find((one) => one.startsWith(`${HTTP.seenCookie}=`));
     this.#cookie = cookie?.split(';')[0] ?? this.#cookie;
     if (row === null) return;
@@ -147,7 +147,7 @@ export class Workload {
     if (row !== null && place >= 0) this.#contended[place] = null;
   }
 
-  #memoryOf(worker: string): Memory {
+  #memoryOf(worker: string): ClientState {
     const memory = this.#memories.get(worker) ?? { completed: null, unclear: null, nextPage: null };
     this.#memories.set(worker, memory);
     return memory;
@@ -158,7 +158,7 @@ export class Workload {
     return Math.floor(this.#random() * count);
   }
 
-  #create(kind: keyof typeof SOLD_MS): Move & { readonly row: Row } {
+  #create(kind: keyof typeof SOLD_MS): PlannedRequest & { readonly row: Row } {
     this.#rows += 1;
     const isContended = kind === 'contended';
     const row: Row = { number: this.#rows, isContended, id: null, etag: null };
@@ -167,12 +167,12 @@ export class Workload {
     return { request, expected: [201], row };
   }
 
-  #replace(row: Row, headers = {}, others: readonly number[] = []): Move {
+  #replace(row: Row, headers = {}, others: readonly number[] = []): PlannedRequest {
     const request = { method: 'PUT', path: pathOf(row), headers, body: this.#body(row) } as const;
     return { request, expected: [200, ...others], row };
   }
 
-  #delete(row: Row, headers = {}, others: readonly number[] = []): Move {
+  #delete(row: Row, headers = {}, others: readonly number[] = []): PlannedRequest {
     return {
       request: { method: 'DELETE', path: pathOf(row), headers },
       expected: [204, ...others],
@@ -180,17 +180,17 @@ export class Workload {
     };
   }
 
-  #readRow(row: Row, headers: LoadRequest['headers'] = {}): Move {
+  #readRow(row: Row, headers: LoadRequest['headers'] = {}): PlannedRequest {
     return { request: { method: 'GET', path: pathOf(row), headers }, expected: [200, 404], row };
   }
 
-  #page(start: number, headers: LoadRequest['headers'] = {}): Move {
+  #page(start: number, headers: LoadRequest['headers'] = {}): PlannedRequest {
     const path = `${API_PATH}?start=${start}&limit=${1 + this.#upTo(20)}`;
     return { request: { method: 'GET', path, headers }, expected: [200], row: null };
   }
 
   /** Requests the first page, a random offset, or the page after the one that was last read. */
-  #anyPage({ nextPage }: Memory): Move {
+  #anyPage({ nextPage }: ClientState): PlannedRequest {
     const dice = this.#random();
     const page = this.#page(dice < 0.5 ? 0 : this.#upTo(50), this.#seen());
     if (dice < 0.7 || nextPage === null) return page;

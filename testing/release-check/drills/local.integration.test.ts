@@ -19,7 +19,7 @@ import { details, isPassed } from '../../../drills/results.ts';
 import { withoutTimeLimits, type Scenario } from '../../../drills/scenario.ts';
 import { missingForQuota } from '../../../drills/stack/cpu-quota.ts';
 import { OwnStages } from '../../../drills/stages.ts';
-import { judgeMedians, type Verdict } from '../../../drills/verdict.ts';
+import { checkMedians, type Verdict } from '../../../drills/verdict.ts';
 import { slowTest } from '../../tiers.ts';
 import { benchmark } from './benchmark.ts';
 import { DRILLS, localScenarioOf, type Variant } from './selection.ts';
@@ -71,7 +71,7 @@ const RUNNERS: Record<Variant['kind'], (scenario: Scenario) => Promise<unknown>>
   timed: async (scenario) => {
     const verdicts: Verdict[] = [];
     while (verdicts.length < RUNS_FOR_MEDIAN) verdicts.push(await pass(scenario));
-    assert.deepEqual(judgeMedians(scenario.bounds, verdicts), []);
+    assert.deepEqual(checkMedians(scenario.bounds, verdicts), []);
   },
   benchmark: (scenario) =>
     benchmark({
