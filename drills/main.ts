@@ -27,7 +27,7 @@ import { clusterStages } from './kubernetes/cluster.ts';
 import { CLUSTER_KINDS, CLUSTER_SCENARIOS } from './kubernetes/scenarios.ts';
 import { clusterIn, type ChaosOptions, type DrillOptions } from './options.ts';
 import { checkPrerequisites, CONDITIONS } from './production/conditions.ts';
-import { RECEIVED_SCENARIOS } from './received.ts';
+import { RECEIVED_SCENARIOS } from './received-scenarios.ts';
 import { details, isPassed, sumsOf, table, verdictsOf, type Outcome } from './results.ts';
 import { newMarker, removeFleetOf, removeRowsOf, runOnce } from './run.ts';
 import {

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../common/terminal/reports.ts';
 import { checkHistory } from './api/history/check.ts';
-import { formatHistory, type Entry } from './api/history/entry.ts';
+import { formatHistory, type Entry } from './api/history/file-format.ts';
 import {
   observedRows,
   recordRequests,
@@ -15,7 +15,7 @@ import { markedRows, removeRows } from './queries.ts';
 import { Recorder } from './recorder.ts';
 import type { Outcome } from './results.ts';
 import type { QuietPeriods, FaultRecord, DrillContext, Scenario } from './scenario.ts';
-import { differences, FLEET_DATABASE, primaryOf, withSql } from './stack/table.ts';
+import { differences, FLEET_DATABASE, primaryOf, withSql } from './stack/members.ts';
 import { Unhealthy } from './stack/under-test.ts';
 import { checkRun, type Observation, type Verdict } from './verdict.ts';
 

@@ -2,7 +2,7 @@ import type { Durability } from '../common/mysql/durability.ts';
 import type { CacheLayer } from '../common/names.ts';
 import type { Recording } from '../dashboard/server/recording.ts';
 import type { EdgeFault } from '../dashboard/server/test-load.ts';
-import type { Entry, ObservedRow } from './api/history/entry.ts';
+import type { Entry, ObservedRow } from './api/history/file-format.ts';
 import type { LoadOptions } from './api/load/load.ts';
 import type { Requests, TimedRequest } from './api/load/requests.ts';
 import type { Stack } from './stack/stack.ts';

@@ -1,9 +1,10 @@
 import { DRILL_LOAD } from './api/load/load.ts';
-import { LOCAL_KINDS, twoAtRandom } from './chaos/faults.ts';
+import { LOCAL_KINDS, twoAtRandom } from './chaos/schedule.ts';
 import { longTransaction, connectionStorm } from './faults/clients.ts';
 import { cpuShortageDrills } from './faults/cpu-shortage.ts';
 import { THROTTLED_STACK } from './faults/cpu.ts';
-import { replicaDiverged, replicasWiped, replicaWiped } from './faults/data.ts';
+import { replicaDiverged, replicasWiped, replicaWiped } from './faults/damaged-data.ts';
+import { clockAhead, clockBehind, diskFull, diskHung } from './faults/disks-and-clocks.ts';
 import { errant } from './faults/errant.ts';
 import {
   killedTwice,
@@ -12,11 +13,10 @@ import {
   replicasBehind,
   twoOperators,
 } from './faults/failovers.ts';
+import { killWholeStack, restartMembersInTurn } from './faults/full-outage.ts';
 import { frozenWithBacklog } from './faults/lag.ts';
 import { cutOff, redisSplit, replicaCutOff, slowNetwork } from './faults/links.ts';
-import { clockAhead, clockBehind, diskFull, diskHung } from './faults/machines.ts';
 import { NO_FAULT } from './faults/no-fault.ts';
-import { killWholeStack, restartMembersInTurn } from './faults/outage.ts';
 import {
   powerCut,
   powerCutAfterCatchUp,

@@ -10,7 +10,7 @@ import { sumsOf, verdictsOf } from '../results.ts';
 import type { DrillContext } from '../scenario.ts';
 import type { StackUnderTest } from '../stack/under-test.ts';
 import { runChaos } from './chaos.ts';
-import type { FaultGenerator } from './faults.ts';
+import type { FaultGenerator } from './schedule.ts';
 
 const LIMIT = { timeout: 60_000 };
 const LOAD = {

@@ -9,8 +9,8 @@ import { complaintsIn, type Outcome } from '../results.ts';
 import { newMarker, removeRowsOf, runOnce } from '../run.ts';
 import type { QuietPeriods, DrillContext, Fault } from '../scenario.ts';
 import type { History } from '../sql/index.ts';
-import { primaryOf, withSql } from '../stack/table.ts';
-import { schedule, type FaultGenerator, type ScheduledFault } from './faults.ts';
+import { primaryOf, withSql } from '../stack/members.ts';
+import { schedule, type FaultGenerator, type ScheduledFault } from './schedule.ts';
 import { Totals } from './summary.ts';
 
 export interface ChaosPlan<S extends DrillContext> {

@@ -7,8 +7,8 @@ import { skipWithout } from '../../testing/harness/stock-server.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { startCli } from '../harness/cli.ts';
 import { SLOW, waitFor } from '../harness/wait.ts';
+import { primaryOf, withSql } from '../stack/members.ts';
 import { Stack } from '../stack/stack.ts';
-import { primaryOf, withSql } from '../stack/table.ts';
 import type { Totals } from './summary.ts';
 
 const TIMEOUT_MS = 600_000;

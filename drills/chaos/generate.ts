@@ -10,7 +10,7 @@ import {
   type Part,
   type Role,
 } from './fault-parts.ts';
-import { randomDuration } from './faults.ts';
+import { randomDuration } from './schedule.ts';
 
 /** The faults that this machine can inject, besides signals. */
 export interface Abilities {

@@ -10,7 +10,7 @@ import { afterComparison } from '../faults/switchover.ts';
 import type { Victim } from '../faults/victims.ts';
 import type { DiskFaults } from '../harness/disk-faults.ts';
 import type { Fault, Stage } from '../scenario.ts';
-import { primaryOf } from '../stack/table.ts';
+import { primaryOf } from '../stack/members.ts';
 import { workingGateways } from './available-gateways.ts';
 import {
   describePart,

@@ -1,8 +1,8 @@
 import type { Fault } from '../scenario.ts';
 import { workingGateways } from './available-gateways.ts';
 import { describePart, type GeneratedFault } from './fault-parts.ts';
-import { LOCAL_KINDS, type FaultGenerator } from './faults.ts';
 import { generateFault, type Abilities } from './generate.ts';
+import { LOCAL_KINDS, type FaultGenerator } from './schedule.ts';
 
 const scripted: FaultGenerator = (random) => random.pick(LOCAL_KINDS)(random);
 

@@ -12,10 +12,10 @@ import {
 import { Comparison } from './comparison.ts';
 import { GATEWAYS } from './fault-parts.ts';
 import { hostsOf } from './hosts.ts';
+import { IdleConnections } from './idle-connections.ts';
 import { inject } from './inject.ts';
 import { kindsFor } from './kinds.ts';
 import { Network } from './network.ts';
-import { IdleConnections } from './pool.ts';
 import { playRound } from './round.ts';
 import { SqlChecks, STALE_READ_MS } from './sql-checks.ts';
 

@@ -5,10 +5,10 @@ import { pathsIn } from '../../platform/local/stack/layout.ts';
 import type { ChaosOptions } from '../options.ts';
 import type { FaultRecord, Fault, Stage } from '../scenario.ts';
 import { describeFinding, writeFailureReport } from '../sql/index.ts';
-import { differences } from '../stack/table.ts';
+import { differences } from '../stack/members.ts';
 import type { Round, RoundResult } from './chaos.ts';
 import type { Comparison } from './comparison.ts';
-import type { IdleConnections } from './pool.ts';
+import type { IdleConnections } from './idle-connections.ts';
 import type { SqlChecks, SqlRound } from './sql-checks.ts';
 
 interface Context {

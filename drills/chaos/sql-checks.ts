@@ -13,10 +13,10 @@ import {
   type Status,
 } from '../sql/index.ts';
 import { problemsOf } from '../stack/health.ts';
-import { CHAOS_DATABASE, primaryOf } from '../stack/table.ts';
+import { CHAOS_DATABASE, primaryOf } from '../stack/members.ts';
 import { untilHealthy } from '../stack/under-test.ts';
 import { GATEWAYS } from './fault-parts.ts';
-import type { ChosenFault } from './faults.ts';
+import type { ChosenFault } from './schedule.ts';
 import { StatusLog } from './status-log.ts';
 
 /** The stack's `gateway.staleReadSeconds`. The default would excuse any stale read in a round. */

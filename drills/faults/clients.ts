@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PATH, DATABASE, TABLES, USERS } from '../../common/names.ts';
 import { Client } from '../api/load/client.ts';
 import type { Fault, DrillContext } from '../scenario.ts';
-import { primaryOf, valueOn } from '../stack/table.ts';
+import { primaryOf, valueOn } from '../stack/members.ts';
 import { inSteps } from './steps.ts';
 
 /* Faults caused by clients: a long transaction and a connection storm. */

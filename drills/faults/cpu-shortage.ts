@@ -3,7 +3,7 @@ import { recordRequests } from '../api/history/record-requests.ts';
 import { slowed, startLoad, type LoadOptions } from '../api/load/load.ts';
 import { newMarker, removeRowsOf } from '../run.ts';
 import type { Fault, DrillContext, DrillSpec } from '../scenario.ts';
-import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
+import { primaryMovedFrom, primaryOf } from '../stack/members.ts';
 import { epochOf } from './failovers.ts';
 import { inSteps } from './steps.ts';
 

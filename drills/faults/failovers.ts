@@ -11,7 +11,7 @@ import { isAlive } from '../../common/system/processes.ts';
 import { membersFrom, pathsIn, syncProxiesFrom } from '../../platform/local/stack/layout.ts';
 import { freePorts } from '../harness/ports.ts';
 import type { Fault, DrillContext, Stage } from '../scenario.ts';
-import { valueOn } from '../stack/table.ts';
+import { valueOn } from '../stack/members.ts';
 import { untilEffect } from '../stack/under-test.ts';
 import { kill, killPrimary, suspend, endProcess } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
 import type { Fault, Stage } from '../scenario.ts';
-import { withSql } from '../stack/table.ts';
+import { withSql } from '../stack/members.ts';
 import { backlogOf } from './failovers.ts';
 import { suspend } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';

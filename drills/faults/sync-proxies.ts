@@ -1,6 +1,6 @@
 import { syncProxyName } from '../../platform/local/stack/layout.ts';
 import type { Fault, Stage } from '../scenario.ts';
-import { valueOn } from '../stack/table.ts';
+import { valueOn } from '../stack/members.ts';
 import { untilEffect } from '../stack/under-test.ts';
 import { epochOf } from './failovers.ts';
 import { kill, suspend } from './processes.ts';

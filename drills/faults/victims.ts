@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { identify, type Identity } from '../../common/system/processes.ts';
 import type { Stage } from '../scenario.ts';
-import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
+import { primaryMovedFrom, primaryOf } from '../stack/members.ts';
 import { untilEffect } from '../stack/under-test.ts';
 
 /** The target process of a fault. It is the leader of its process group. */

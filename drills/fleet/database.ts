@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import type { ConnectionOptions, RowDataPacket } from 'mysql2/promise';
 import { Problem } from '../../common/errors/problem.ts';
-import type { ObservedRow } from '../api/history/entry.ts';
+import type { ObservedRow } from '../api/history/file-format.ts';
 import { LARGE_SCHEMA, triggerOn } from '../production/schema.ts';
 import type { DrillContext } from '../scenario.ts';
-import { FLEET_DATABASE, primaryOf, withSql } from '../stack/table.ts';
+import { FLEET_DATABASE, primaryOf, withSql } from '../stack/members.ts';
 
 type Where = Pick<DrillContext, 'stack' | 'signal'>;
 

@@ -1,6 +1,6 @@
 import type { RowDataPacket } from 'mysql2/promise';
 import type { Stage } from '../scenario.ts';
-import { GATEWAY_DATABASE, primaryOf } from '../stack/table.ts';
+import { GATEWAY_DATABASE, primaryOf } from '../stack/members.ts';
 
 /** The output of `holdfast database create --json`. */
 export interface Account {

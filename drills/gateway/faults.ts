@@ -20,7 +20,7 @@ import { named, primary, primaryMoved, type Victim } from '../faults/victims.ts'
 import { onThisMachine } from '../fleet/local.ts';
 import { LOST, type FleetPlatform } from '../fleet/scenarios.ts';
 import type { Fault, Stage } from '../scenario.ts';
-import { withSql } from '../stack/table.ts';
+import { withSql } from '../stack/members.ts';
 
 const HEAL_MS = 120_000;
 /** The pause between a recovery and the next fault. */

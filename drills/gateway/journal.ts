@@ -6,7 +6,7 @@ import {
   type Entry,
   type Invocation,
   type ObservedRow,
-} from '../api/history/entry.ts';
+} from '../api/history/file-format.ts';
 import { countsOf, type ViolationCounts } from '../api/history/violation.ts';
 import { isWrite, type TimedRequest } from '../api/load/requests.ts';
 import type { Clients, Reports, Stage } from '../scenario.ts';

@@ -1,5 +1,5 @@
 import { componentOf, has, podsOf, startsOf, type Pod } from '../../platform/kubernetes/objects.ts';
-import { primaryMovedFrom } from '../stack/table.ts';
+import { primaryMovedFrom } from '../stack/members.ts';
 import { untilEffect } from '../stack/under-test.ts';
 import type { ClusterStage } from './cluster.ts';
 import { redisMaster } from './roles.ts';

@@ -5,10 +5,10 @@ import { has, isOver, podsOf, startsOf } from '../../platform/kubernetes/objects
 import { delayedKillScript, killScript } from '../../platform/kubernetes/status/processes.ts';
 import { kubernetesStack } from '../../platform/kubernetes/status/running-stack.ts';
 import { switchoverCommand } from '../../platform/maintenance/switchover.ts';
-import { purgeBinlogs, reseeded, serverUuid } from '../faults/data.ts';
+import { purgeBinlogs, reseeded, serverUuid } from '../faults/damaged-data.ts';
 import { inSteps } from '../faults/steps.ts';
 import { afterComparison } from '../faults/switchover.ts';
-import { primaryOf } from '../stack/table.ts';
+import { primaryOf } from '../stack/members.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
 import { requireCommands, runCommand } from './commands.ts';
 import { allRestarted, leaderMoved, primaryMoved } from './expected-effects.ts';

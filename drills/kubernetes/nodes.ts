@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { isOver, podsOf, type Pod } from '../../platform/kubernetes/objects.ts';
 import { inSteps } from '../faults/steps.ts';
-import { primaryOf } from '../stack/table.ts';
+import { primaryOf } from '../stack/members.ts';
 import type { ClusterFault, ClusterStage } from './cluster.ts';
 import { requireCommands, runCommand, type CommandName } from './commands.ts';
 import { allRestarted, nodeLost, primaryMoved } from './expected-effects.ts';

@@ -2,7 +2,7 @@ import { until } from '../../common/async/wait.ts';
 import { REDIS_CLI, SECRET, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { podsOf, type Pod } from '../../platform/kubernetes/objects.ts';
 import { findScript, SERVERS, type Server } from '../../platform/kubernetes/status/processes.ts';
-import { primaryOf } from '../stack/table.ts';
+import { primaryOf } from '../stack/members.ts';
 import { untilEffect } from '../stack/under-test.ts';
 import type { ClusterStage } from './cluster.ts';
 

@@ -1,5 +1,5 @@
 import { CLUSTER_LOAD } from '../api/load/load.ts';
-import { twoAtRandom, type FaultGenerator } from '../chaos/faults.ts';
+import { twoAtRandom, type FaultGenerator } from '../chaos/schedule.ts';
 import { longTransaction } from '../faults/clients.ts';
 import { cpuShortageDrills } from '../faults/cpu-shortage.ts';
 import { NO_FAULT } from '../faults/no-fault.ts';

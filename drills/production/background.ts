@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { checkHistory } from '../api/history/check.ts';
-import { formatHistory, type Entry } from '../api/history/entry.ts';
+import { formatHistory, type Entry } from '../api/history/file-format.ts';
 import type { Violation } from '../api/history/violation.ts';
 import { CONNECTIONS, Fleet } from '../fleet/fleet.ts';
 import { onThisMachine } from '../fleet/local.ts';

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { Problem } from '../../common/errors/problem.ts';
 import type { Stage } from '../scenario.ts';
-import { primaryOf, withSql } from '../stack/table.ts';
+import { primaryOf, withSql } from '../stack/members.ts';
 import type { Latency } from './latency.ts';
 import { createLargeSchema } from './schema.ts';
 

@@ -9,7 +9,7 @@ import { findSysbench, type FetchProgress } from '../../platform/local/programs/
 import { portsFrom } from '../../platform/local/stack/layout.ts';
 import { openSession } from '../queries.ts';
 import type { Stage } from '../scenario.ts';
-import { primaryOf, SYSBENCH_DATABASE } from '../stack/table.ts';
+import { primaryOf, SYSBENCH_DATABASE } from '../stack/members.ts';
 import { untilEffect } from '../stack/under-test.ts';
 
 /* A third-party application with its own database and account, and without holdfast's client. */

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { purgeBinlogs, replicaWiped } from '../faults/data.ts';
+import { purgeBinlogs, replicaWiped } from '../faults/damaged-data.ts';
 import { epochOf, primaryFault, promotedAfter, signalPrimary } from '../faults/failovers.ts';
 import { endProcess, freeze, kill, switchover } from '../faults/processes.ts';
 import { inSteps, type Steps } from '../faults/steps.ts';
 import { named, primary, replica, restarted } from '../faults/victims.ts';
 import type { Fault, Stage } from '../scenario.ts';
-import { primaryOf, SYSBENCH_DATABASE, valueOn } from '../stack/table.ts';
+import { primaryOf, SYSBENCH_DATABASE, valueOn } from '../stack/members.ts';
 import { startOltp, startOnlineDdl, withSession } from './application.ts';
 
 export { install as prepareSysbench } from './application.ts';

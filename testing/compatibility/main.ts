@@ -4,7 +4,7 @@
  *
  * - rows/: how to install and run each client, which is one row of the page's table
  * - applications/: a small application for each framework
- * - trial.ts, installation.ts: one client's test run, and the stack with its faults
+ * - trial.ts, operated-stack.ts: one client's test run, and the stack with its faults
  * - page.ts: the generated page
  */
 import { writeFileSync } from 'node:fs';
@@ -16,7 +16,7 @@ import { missingToolchains } from '../../drills/gateway/toolchains.ts';
 import { hardware } from '../figures/tables/record.ts';
 import { testPrograms } from '../harness/servers.ts';
 import { Stock } from '../oracle/servers/stock.ts';
-import { withStack } from './installation.ts';
+import { withStack } from './operated-stack.ts';
 import { FULL_RUN, pageOf, tableOf, type FaultCounts } from './page.ts';
 import { FAULTS, type Context, type Row } from './row.ts';
 import { ROWS } from './rows/index.ts';

@@ -2,7 +2,7 @@ import { until } from '../../common/async/wait.ts';
 import { reasonOf } from '../../common/terminal/reports.ts';
 import type { Stock } from '../oracle/servers/stock.ts';
 import { compare, mirror, type Comparison } from './compare.ts';
-import type { OperatedStack } from './installation.ts';
+import type { OperatedStack } from './operated-stack.ts';
 import type { Client, Context, Database, FaultKind, Row, Totals, Workload } from './row.ts';
 
 export interface Result {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../common/terminal/reports.ts';
-import type { ObservedRow } from '../../drills/api/history/entry.ts';
+import type { ObservedRow } from '../../drills/api/history/file-format.ts';
 import type { Launch } from '../../drills/gateway/child.ts';
 import { Journal } from '../../drills/gateway/journal.ts';
 import { Application, HOLD_MS } from './application.ts';

@@ -4,7 +4,7 @@ import { removeNamespace } from '../../charts-ts/testing/namespace.ts';
 import { backupSecret, startS3Pod } from '../../data/backup/testing/s3-pod.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { Cluster } from '../../drills/kubernetes/cluster.ts';
-import { valueOn } from '../../drills/stack/table.ts';
+import { valueOn } from '../../drills/stack/members.ts';
 import { signalServer, SERVERS } from '../../platform/kubernetes/status/processes.ts';
 import { slowTest } from '../tiers.ts';
 import { CHILDREN, UpgradeTest } from '../upgrade/fixtures.ts';

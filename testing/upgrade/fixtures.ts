@@ -9,7 +9,7 @@ import { CLUSTER_LOAD, slowed } from '../../drills/api/load/load.ts';
 import { runCli, startCli, type Ended } from '../../drills/harness/cli.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import type { AllowedFailures } from '../../drills/scenario.ts';
-import { primaryOf, valueOn } from '../../drills/stack/table.ts';
+import { primaryOf, valueOn } from '../../drills/stack/members.ts';
 import { untilHealthy, type StackUnderTest } from '../../drills/stack/under-test.ts';
 import { underLoad } from '../../drills/testing/under-load.ts';
 import type { MemberView } from '../../operator/view.ts';

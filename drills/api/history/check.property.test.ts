@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import type { ObservedRow } from './entry.ts';
+import type { ObservedRow } from './file-format.ts';
 import {
   create,
   kindsIn,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkHistory } from './check.ts';
-import type { ObservedRow } from './entry.ts';
+import type { ObservedRow } from './file-format.ts';
 import {
   create,
   kindsIn,

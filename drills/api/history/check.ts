@@ -1,4 +1,4 @@
-import { parseHistory } from './entry.ts';
+import { parseHistory } from './file-format.ts';
 import { checkLinearizable } from './linearizable.ts';
 import { operationsIn } from './operations.ts';
 import { checkReads } from './reads.ts';

@@ -1,6 +1,6 @@
 /*
  * Checks a recorded history of HTTP requests for consistency violations. `record-requests.ts` records the
- * history in the format that `entry.ts` defines. `check.ts` then verifies the final table
+ * history in the format that `file-format.ts` defines. `check.ts` then verifies the final table
  * (`rows.ts`), every read (`reads.ts`), and each row's linearizability (`linearizable.ts`).
  */
 

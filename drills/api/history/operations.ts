@@ -5,7 +5,7 @@ import type {
   Outcome,
   HistoryPosition,
   ObservedRow,
-} from './entry.ts';
+} from './file-format.ts';
 import type { Violation } from './violation.ts';
 
 /** A logical write, which combines all attempts with the same idempotency key. */

@@ -1,4 +1,4 @@
-import type { HistoryPosition, ObservedRow } from './entry.ts';
+import type { HistoryPosition, ObservedRow } from './file-format.ts';
 import type { Operations, Read, Write } from './operations.ts';
 import { neverWritten, wordsOf, type RowWrites } from './rows.ts';
 import type { Violation } from './violation.ts';

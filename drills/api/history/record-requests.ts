@@ -9,7 +9,7 @@ import type {
   Outcome,
   HistoryPosition,
   ObservedRow,
-} from './entry.ts';
+} from './file-format.ts';
 
 /* Converts HTTP requests and responses to history entries, independently of the workload. */
 

@@ -1,4 +1,4 @@
-import type { ObservedRow } from './entry.ts';
+import type { ObservedRow } from './file-format.ts';
 import type { Operations, Read, Write } from './operations.ts';
 import type { Violation } from './violation.ts';
 

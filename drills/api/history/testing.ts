@@ -8,7 +8,7 @@ import {
   type Outcome,
   type HistoryPosition,
   type ObservedRow,
-} from './entry.ts';
+} from './file-format.ts';
 
 /** Builders for test histories. Times are in milliseconds, and the final table is read at 1000. */
 

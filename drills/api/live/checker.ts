@@ -6,7 +6,7 @@ import { sharedNow } from '../../../dashboard/server/clock.ts';
 import type { LoadData, ShardOrder } from '../../../dashboard/server/test-load.ts';
 import { markedRows, removeRows } from '../../queries.ts';
 import { checkHistory } from '../history/check.ts';
-import { formatHistory } from '../history/entry.ts';
+import { formatHistory } from '../history/file-format.ts';
 import { isMarked, observedRows, type StoredProperty } from '../history/record-requests.ts';
 import { countsOf, type ViolationKind } from '../history/violation.ts';
 import { beganAt, MARKER_PREFIX } from './load.ts';

@@ -1,7 +1,7 @@
 import type { Load } from '../../../dashboard/protocol.ts';
 import { sharedNow } from '../../../dashboard/server/clock.ts';
 import type { LoadData } from '../../../dashboard/server/test-load.ts';
-import type { Entry } from '../history/entry.ts';
+import type { Entry } from '../history/file-format.ts';
 import { recordRequests } from '../history/record-requests.ts';
 import { DRILL_LOAD, startLoad, type Load as RunningLoad, type LoadOptions } from '../load/load.ts';
 import type { TimedRequest } from '../load/requests.ts';

@@ -1,5 +1,5 @@
 import type { Verdict } from '../../../dashboard/protocol.ts';
-import type { Entry } from '../history/entry.ts';
+import type { Entry } from '../history/file-format.ts';
 
 /**
  * Asks the checker thread to verify the request history of one round of test traffic. All requests

@@ -6,7 +6,7 @@ import { fetchJson } from '../../../common/system/http.ts';
 import type { ShardAccess } from '../../../dashboard/server/test-load.ts';
 import { shardOfId } from '../../../service/shards/map.ts';
 import { openSession } from '../../queries.ts';
-import { isEnd, type Entry } from '../history/entry.ts';
+import { isEnd, type Entry } from '../history/file-format.ts';
 
 const RETRY_MS = 1000;
 export const TIMEOUT_MS = 3000;

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PATH } from '../../../common/names.ts';
 import { checkHistory, type HistoryVerdict } from '../history/check.ts';
-import { formatHistory, type Entry } from '../history/entry.ts';
+import { formatHistory, type Entry } from '../history/file-format.ts';
 import { MAY_LAG_MS } from '../history/reads.ts';
 import { observedRows, recordRequests } from '../history/record-requests.ts';
 import type { ViolationKind } from '../history/violation.ts';

@@ -1,5 +1,5 @@
 import type { EdgeFault } from '../../../dashboard/server/test-load.ts';
-import type { Action } from '../history/entry.ts';
+import type { Action } from '../history/file-format.ts';
 
 /*
  * Client-side measurements of requests: timing, failures and connections. The contents of requests

@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { API_PATH, HTTP } from '../../../common/names.ts';
-import type { Action } from '../history/entry.ts';
+import type { Action } from '../history/file-format.ts';
 import type { Connection, Requests, TimedRequest } from './requests.ts';
 
 /** A request that did not fail. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Clients, Reports, Stage } from '../../scenario.ts';
-import { GATEWAY_DATABASE } from '../../stack/table.ts';
+import { GATEWAY_DATABASE } from '../../stack/members.ts';
 import { createDatabase, onPrimary } from '../database.ts';
 import { runClients, type Client, type Send } from '../journal.ts';
 import { installDrivers } from './install.ts';

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { LOOPBACK } from '../../../common/names.ts';
 import { connectSql } from '../../../drills/harness/sql.ts';
-import { primaryMovedFrom, primaryOf } from '../../../drills/stack/table.ts';
+import { primaryMovedFrom, primaryOf } from '../../../drills/stack/members.ts';
 import { rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
 import { APPLICATION, application } from '../servers/application.ts';

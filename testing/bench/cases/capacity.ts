@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { API_PATH, DATABASE, LOOPBACK, TABLES } from '../../../common/names.ts';
 import { percentile } from '../../../common/values/median.ts';
+import { primaryOf } from '../../../drills/stack/members.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
-import { primaryOf } from '../../../drills/stack/table.ts';
 import { portsFrom } from '../../../platform/local/stack/layout.ts';
 import { Cursors } from '../../../service/resource/parameters.ts';
 import { costRows, type Workload } from '../capacity/costs.ts';

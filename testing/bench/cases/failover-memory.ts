@@ -1,5 +1,5 @@
 import { Problem } from '../../../common/errors/problem.ts';
-import { primaryOf } from '../../../drills/stack/table.ts';
+import { primaryOf } from '../../../drills/stack/members.ts';
 import { growResident } from '../../harness/resident.ts';
 import { writeThroughKill } from '../load/write-gap.ts';
 import { rowOf } from '../results.ts';

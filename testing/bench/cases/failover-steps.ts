@@ -1,7 +1,7 @@
 import { Problem } from '../../../common/errors/problem.ts';
 import { USERS } from '../../../common/names.ts';
+import { primaryOf } from '../../../drills/stack/members.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
-import { primaryOf } from '../../../drills/stack/table.ts';
 import type { EventCode } from '../../../operator/event-codes.ts';
 import { wallClock, writeThroughKill } from '../load/write-gap.ts';
 import { rowOf } from '../results.ts';

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../../common/async/wait.ts';
 import type { SqlSession } from '../../../drills/harness/sql.ts';
 import { createLargeSchema, TABLES } from '../../../drills/production/schema.ts';
-import { primaryOf } from '../../../drills/stack/table.ts';
+import { primaryOf } from '../../../drills/stack/members.ts';
 import { type Row, rowOf } from '../results.ts';
 import type { Case } from '../rounds.ts';
 import {

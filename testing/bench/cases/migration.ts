@@ -1,5 +1,5 @@
 import type { SqlSession } from '../../../drills/harness/sql.ts';
-import { primaryOf } from '../../../drills/stack/table.ts';
+import { primaryOf } from '../../../drills/stack/members.ts';
 import { insertBulk, replicated, requireSpace } from '../large/fill.ts';
 import { peakRss } from '../large/usage.ts';
 import { rowOf } from '../results.ts';

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../../common/async/wait.ts';
 import { signalProcess } from '../../../common/system/processes.ts';
+import { primaryOf } from '../../../drills/stack/members.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
-import { primaryOf } from '../../../drills/stack/table.ts';
 import { fill, requireSpace } from '../large/fill.ts';
 import { TIMEOUT_MS } from '../large/operations.ts';
 import { figure, rowOf, type Row } from '../results.ts';

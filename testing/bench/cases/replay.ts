@@ -1,8 +1,8 @@
 import { until } from '../../../common/async/wait.ts';
 import { programPath } from '../../../common/paths.ts';
 import { run } from '../../../common/system/run.ts';
+import { primaryOf } from '../../../drills/stack/members.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
-import { primaryOf } from '../../../drills/stack/table.ts';
 import { TIMEOUT_MS } from '../large/operations.ts';
 import { resetTable, runWorkload } from '../load/sysbench.ts';
 import { rowOf, type Row } from '../results.ts';

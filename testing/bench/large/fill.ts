@@ -2,8 +2,8 @@ import { tmpdir } from 'node:os';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { Problem } from '../../../common/errors/problem.ts';
 import { freeBytes } from '../../../common/system/directories.ts';
+import { primaryOf } from '../../../drills/stack/members.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
-import { primaryOf } from '../../../drills/stack/table.ts';
 
 /* Bulk data that the server generates itself, so that it loads quickly. */
 

@@ -8,8 +8,8 @@ import { fetchJson } from '../../../common/system/http.ts';
 import { signalProcess } from '../../../common/system/processes.ts';
 import type { BackupView } from '../../../data/backup/status.ts';
 import { startCli } from '../../../drills/harness/cli.ts';
+import { primaryOf, withSql } from '../../../drills/stack/members.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
-import { primaryOf, withSql } from '../../../drills/stack/table.ts';
 import type { OwnStack } from '../../../drills/stack/temporary-stack.ts';
 import { portsFrom } from '../../../platform/local/stack/layout.ts';
 

@@ -5,7 +5,7 @@ import { LOOPBACK, USERS } from '../../../common/names.ts';
 import { programPath } from '../../../common/paths.ts';
 import { freePorts } from '../../../drills/harness/ports.ts';
 import { connectSql, type SqlSession } from '../../../drills/harness/sql.ts';
-import { primaryOf } from '../../../drills/stack/table.ts';
+import { primaryOf } from '../../../drills/stack/members.ts';
 import { membersFrom } from '../../../platform/local/stack/layout.ts';
 import { GATEWAY_NODE_OPTIONS } from '../../../platform/local/stack/specs/programs.ts';
 import { sharedStack } from './stack.ts';

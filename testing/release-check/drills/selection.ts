@@ -1,5 +1,5 @@
 import type { Named } from '../../../drills/command.ts';
-import { RECEIVED_SCENARIOS } from '../../../drills/received.ts';
+import { RECEIVED_SCENARIOS } from '../../../drills/received-scenarios.ts';
 import type { Scenario } from '../../../drills/scenario.ts';
 import { SCENARIOS } from '../../../drills/scenarios.ts';
 import type { Level } from '../levels.ts';

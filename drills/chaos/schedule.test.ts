@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../random.ts';
-import { randomDuration, LOCAL_KINDS, schedule } from './faults.ts';
+import { randomDuration, LOCAL_KINDS, schedule } from './schedule.ts';
 
 const turns = (seed: number, count: number) =>
   schedule(seed, LOCAL_KINDS)

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { numbered } from '../../platform/local/stack/layout.ts';
-import { replicaDiverged, replicaWiped } from '../faults/data.ts';
+import { replicaDiverged, replicaWiped } from '../faults/damaged-data.ts';
 import { cutOff, redisSplit } from '../faults/links.ts';
 import { endProcess, freeze, switchover } from '../faults/processes.ts';
 import { named, restarted } from '../faults/victims.ts';

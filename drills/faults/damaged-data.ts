@@ -6,7 +6,7 @@ import { count, parseGtidSet } from '../../common/gtid/set.ts';
 import { DATABASE, TABLES } from '../../common/names.ts';
 import { memberDirectory } from '../../common/servers/mysql/files.ts';
 import type { Fault, DrillContext, Stage } from '../scenario.ts';
-import { valueOn, withSql } from '../stack/table.ts';
+import { valueOn, withSql } from '../stack/members.ts';
 import { untilEffect } from '../stack/under-test.ts';
 import { untilExited, kill, suspendSupervisor } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { differencesOf, type Contents } from './table.ts';
+import { differencesOf, type Contents } from './members.ts';
 
 const FIRST: Contents = {
   name: 'mysql-0',

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isAlive } from '../../common/system/processes.ts';
 import type { Disks } from '../harness/disks.ts';
 import type { Fault, Stage } from '../scenario.ts';
-import { valueOn } from '../stack/table.ts';
+import { valueOn } from '../stack/members.ts';
 import { killPrimary } from './processes.ts';
 import { inSteps, type Steps } from './steps.ts';
 import { primary, primaryMoved, primaryStayed, replica } from './victims.ts';

@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { identify, signalGroup, signalProcess } from '../../common/system/processes.ts';
 import type { Fault, Stage } from '../scenario.ts';
-import { primaryMovedFrom, primaryOf } from '../stack/table.ts';
+import { primaryMovedFrom, primaryOf } from '../stack/members.ts';
 import { untilEffect } from '../stack/under-test.ts';
 import { untilExited, kill } from './processes.ts';
 import { inSteps } from './steps.ts';
