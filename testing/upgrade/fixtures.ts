@@ -330,7 +330,7 @@ function withoutDetached({ stack, hasPartition }: Installed): StackUnderTest {
     sql: (name, user) => stack.sql(name, user),
     waitForHealth: (timeoutMs, signal) =>
       untilHealthy(
-        { look: () => findProblems(signal), silent: 'see the status', timeoutMs, everyMs: 500 },
+        { poll: () => findProblems(signal), silent: 'see the status', timeoutMs, everyMs: 500 },
         signal,
       ),
   };
