@@ -1,5 +1,6 @@
 import { isOfShard } from '../protocol.ts';
 import { clock, number, span } from '../words.ts';
+import { escaped } from './elements.ts';
 import type { Sample } from './traffic.ts';
 
 /* Renders the timeline as SVG. */
@@ -106,8 +107,6 @@ interface Label {
   readonly name?: string;
   readonly anchor?: 'start' | 'middle' | 'end';
 }
-
-const escaped = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
 
 /** Truncates text with an ellipsis to fit into `room` pixels. */
 function shortened(text: string, room: number): string {

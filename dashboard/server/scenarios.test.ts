@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Part, Scenario } from '../protocol.ts';
-import { part } from '../testing/part.ts';
 import { actionsOf } from './scenarios.ts';
+
+const part = (name: string, role: string | null = null, state = 'running'): Part => ({
+  name,
+  role,
+  state,
+  level: state === 'running' ? 'healthy' : 'critical',
+});
 
 const PARTS = [
   part('nginx-0'),

@@ -1,7 +1,7 @@
 import { bytesOf } from '../../common/sql/latin1.ts';
 import { literal, qualified } from '../../common/sql/quote.ts';
 import type { SchemaObject } from '../migrate/copy/objects.ts';
-import { Rejected } from '../migrate/errors.ts';
+import { ignoreRejected } from '../migrate/errors.ts';
 import type { MigrationSession } from '../migrate/session.ts';
 import { type Computed, computedIn } from './computed.ts';
 import {
@@ -31,11 +31,6 @@ const ALL_ROWS: RowGroup = { settings: USUAL_SETTINGS, condition: 'TRUE', isExac
 const GROUP = 'holdfast_group';
 /** With more rows, only the likely settings are tried for an index, because each trial scans it. */
 const FEW_ROWS = 1000;
-
-/** MySQL rejects an expression under some settings, as when an unsigned difference is negative. */
-function ifRejected(error: unknown): undefined {
-  if (!(error instanceof Rejected)) throw error;
-}
 
 /** Also closes the table, because MySQL fixes some settings in its expressions when it opens it. */
 async function use(
@@ -92,7 +87,8 @@ async function nextGroup(
   const patternIn = async (settings: WriterSettings): Promise<string> => {
     if (failingModes.has(settings.sql_mode)) return '';
     await use(reader, table, settings);
-    return (await reader.value(`SELECT ${pattern} ${from} LIMIT 1`).catch(ifRejected)) ?? '';
+    // MySQL rejects an expression under some settings, as when an unsigned difference is negative.
+    return (await reader.value(`SELECT ${pattern} ${from} LIMIT 1`).catch(ignoreRejected)) ?? '';
   };
   const scoreOf = async (settings: WriterSettings): Promise<number> =>
     (await patternIn(settings)).replaceAll('0', '').length;
@@ -112,7 +108,7 @@ async function nextGroup(
         return { ...ALL_ROWS, isExact: false };
       return { ...group, condition: `${row} IN (SELECT holdfast_row FROM ${GROUP})` };
     } catch (error) {
-      ifRejected(error);
+      ignoreRejected(error);
       failingModes.add(settings.sql_mode);
     }
   }
@@ -128,7 +124,7 @@ export async function* rowGroups(
 ): AsyncGenerator<RowGroup> {
   const computed = computedIn(table.sql, table.path);
   if (computed === undefined) yield ALL_ROWS;
-  else if (await prepare(reader, table, computed).catch(ifRejected))
+  else if (await prepare(reader, table, computed).catch(ignoreRejected))
     yield* groupsOf(reader, table, computed);
   else yield { ...ALL_ROWS, isExact: false };
 }

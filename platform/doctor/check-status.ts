@@ -7,11 +7,9 @@ import {
   backupWarningsOf,
   SAME_SITE_NOTE,
 } from '../status/health.ts';
-import { heldEventsWarnings } from '../status/held-events.ts';
-import { keylessWarnings } from '../status/keyless-warnings.ts';
 import type { TableRow } from '../status/process.ts';
 import type { StatusView } from '../status/view.ts';
-import { volumeWarnings } from '../status/volume-warnings.ts';
+import { warningsOf } from '../status/warnings.ts';
 import { checkExpiries } from './check-expiry.ts';
 import { checkSyncs } from './check-syncs.ts';
 import { error, ok, orOk, sentence, warning, type Finding } from './finding.ts';
@@ -138,15 +136,8 @@ function checkProblem(row: TableRow): readonly Finding[] {
 export const checkStatus = (status: StatusView): readonly Finding[] => [
   ...checkOperator(status.operator),
   ...status.processes.flatMap(checkProblem),
-  ...(status.warnings ?? []).map(({ reason, remedy }) => warning('placement', reason, remedy)),
-  ...volumeWarnings(status.operator, status.shards).map(({ reason, remedy }) =>
-    warning('volumes', reason, remedy),
-  ),
-  ...keylessWarnings(status.operator, status.shards).map(({ reason, remedy }) =>
-    warning('tables', reason, remedy),
-  ),
-  ...heldEventsWarnings(status.operator, status.shards).map(({ reason, remedy }) =>
-    warning('events', reason, remedy),
+  ...Object.entries(warningsOf(status)).flatMap(([check, warnings]) =>
+    warnings.map(({ reason, remedy }) => warning(check, reason, remedy)),
   ),
   ...checkExpiries(status),
   ...judgeBackup(status),

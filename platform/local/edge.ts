@@ -12,6 +12,7 @@ import {
 import { CertificateStore, type Following } from '../../common/servers/nginx/certificate-store.ts';
 import { pathFrom } from '../../common/terminal/command.ts';
 import { parseTokenFile } from '../../service/access/token-file.ts';
+import { pemFilesOf } from './gateway/tls.ts';
 import { hold, takenText } from './stack/free-ports.ts';
 
 /* HTTPS and access control on one machine. */
@@ -20,13 +21,7 @@ import { hold, takenText } from './stack/free-ports.ts';
 export const certificateDirectory = (dataDir: string): string => join(dataDir, 'https');
 
 /** The paths of the certificate and its key, or undefined if HTTPS is off. */
-export const httpsCertificate = ({ edge: { tls } }: Settings): PemFiles | undefined =>
-  tls.certificate === ''
-    ? undefined
-    : {
-        certificate: pathFrom(tls.certificate),
-        key: pathFrom(tls.key === '' ? tls.certificate : tls.key),
-      };
+export const httpsCertificate = ({ edge }: Settings): PemFiles | undefined => pemFilesOf(edge.tls);
 
 /**
  * The environment variables for an API process's authentication and CORS. Empty values are set too,

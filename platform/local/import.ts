@@ -1,4 +1,3 @@
-import { CACHE_DIR } from '../../common/paths.ts';
 import { argvOf, run } from '../../common/system/run.ts';
 import { CLIENT_OPTIONS, type Cluster } from '../../data/import/cluster.ts';
 import { requireStatus } from './commands/running.ts';
@@ -10,7 +9,7 @@ import { membersFrom, pathsIn } from './stack/layout.ts';
 export function localCluster(dataDir: string): Cluster {
   const paths = pathsIn(dataDir);
   const asRoot = async (name: string, input: string, signal: AbortSignal): Promise<string> => {
-    const { mysql } = await findMysql({ cacheDir: CACHE_DIR, report: () => {} });
+    const { mysql } = await findMysql();
     // Use a relative path, because the path of a Unix socket is limited to about 100 bytes.
     const options = ['--no-defaults', '--user=root', '--socket=./mysqld.sock', ...CLIENT_OPTIONS];
     const env = { ...mysql.env, MYSQL_PWD: readSecrets(paths.secrets).mysql.root };

@@ -1,25 +1,13 @@
 import { backupWarningsOf } from './health.ts';
 import type { StackStatus, ShardView } from './view.ts';
-import { volumeWarningsOf } from './volume-warnings.ts';
+import { volumeWarningsOf } from './warnings.ts';
 
 /** Extracts the health fields of a `ShardView` from a shard's status, on either platform. */
 export function shardHealth(
   status?: Pick<StackStatus, 'operator' | 'backup'> & {
     readonly processes: readonly { readonly name: string; readonly state: string }[];
   },
-): Pick<
-  ShardView,
-  | 'situation'
-  | 'paused'
-  | 'primary'
-  | 'members'
-  | 'problems'
-  | 'keylessTables'
-  | 'eventsHeld'
-  | 'expiries'
-  | 'volumeWarnings'
-  | 'backupWarnings'
-> {
+): Omit<ShardView, 'shard' | 'joined'> {
   const { operator, backup, processes = [] } = status ?? {};
   const { keylessTables = [] } = operator ?? {};
   const expiries = (operator?.expiries ?? []).filter(({ state }) => state !== 'valid');

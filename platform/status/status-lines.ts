@@ -1,13 +1,12 @@
 import { styleText } from 'node:util';
+import type { VirtualIpView } from '../../common/servers/keepalived/status.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
 import { describeMigration } from '../../data/migrate/describe.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
 import { describeOperation } from '../maintenance/record.ts';
 import { headlineOf } from './headline.ts';
 import { BACKUP_CUT_OFF, processProblem, backupWarningsOf, SAME_SITE_NOTE } from './health.ts';
-import { heldEventsWarnings } from './held-events.ts';
 import { lastFailoverLines } from './history.ts';
-import { keylessWarnings } from './keyless-warnings.ts';
 import { memberFacts } from './member-facts.ts';
 import { colored, note, type Note } from './note.ts';
 import type { TableRow } from './process.ts';
@@ -15,8 +14,7 @@ import { shardLines } from './shard-lines.ts';
 import { shortages } from './shortages.ts';
 import { processLines } from './table.ts';
 import type { StackStatus, StatusView } from './view.ts';
-import { virtualIpLine } from './virtual-ip-line.ts';
-import { volumeWarnings } from './volume-warnings.ts';
+import { warningsOf } from './warnings.ts';
 
 /** Options for the sections that follow the process table. */
 export interface Shown {
@@ -68,12 +66,9 @@ export function statusNotes(status: StatusView): readonly (readonly Note[])[] {
       ...shortages(status).map(({ text }) => text),
       ...(status.backup?.reachesMysql === false ? [BACKUP_CUT_OFF] : []),
     ].map((line) => note('red', line)),
-    [
-      ...(status.warnings ?? []),
-      ...volumeWarnings(operator, status.shards),
-      ...keylessWarnings(operator, status.shards),
-      ...heldEventsWarnings(operator, status.shards),
-    ].map(({ reason, remedy }) => note('yellow', `Warning: ${reason} ${remedy}`)),
+    Object.values(warningsOf(status))
+      .flat()
+      .map(({ reason, remedy }) => note('yellow', `Warning: ${reason} ${remedy}`)),
   ];
 }
 
@@ -181,6 +176,13 @@ function migrationNotes(migration: StatusView['migration']): readonly Note[] {
   const { summary, problem, isBroken = false } = describeMigration(migration);
   const more = problem === undefined ? [] : [note(isBroken ? 'red' : 'yellow', problem)];
   return [`migration: ${summary}`, ...more];
+}
+
+/** The status line with the holder of the virtual IP, and the state and priority of each node. */
+function virtualIpLine({ address, holder, nodes }: VirtualIpView): Note {
+  const all = nodes.map(({ name, state, priority }) => `${name} ${state} ${priority}`).join(', ');
+  const text = `virtual IP ${address}: ${holder === null ? 'no holder' : `held by ${holder}`} (${all})`;
+  return holder === null ? note('red', text) : text;
 }
 
 const PAUSED = 'no automatic failover: the operator is paused. Run npx holdfast resume.';

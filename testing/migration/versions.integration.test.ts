@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CACHE_DIR } from '../../common/paths.ts';
 import { argvOf, run } from '../../common/system/run.ts';
 import { Child } from '../../drills/gateway/child.ts';
 import { connectSql } from '../../drills/harness/sql.ts';
@@ -31,7 +30,7 @@ const LARGE_TRANSACTION = `INSERT INTO large
   WITH RECURSIVE ids (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM ids WHERE id < 1000)
   SELECT id, REPEAT(RANDOM_BYTES(1000), 200) FROM ids`;
 
-const program = await findSysbench({ cacheDir: CACHE_DIR, report: () => {} });
+const program = await findSysbench();
 const stack = await startStack();
 
 function sysbench(bed: TestBed, ...args: readonly string[]): readonly string[] {

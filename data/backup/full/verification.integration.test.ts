@@ -3,7 +3,6 @@ import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { contains, parseGtidSet } from '../../../common/gtid/set.ts';
-import { CACHE_DIR } from '../../../common/paths.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
 import {
   type Fingerprints,
@@ -69,7 +68,7 @@ await replicated(`CREATE DATABASE ${ODD}; USE ${ODD};
 const archive = Archive.open(join(directory, 'archive'), mysqld.version);
 const follower = new Follower({ archive, members, access, mysqlbinlog, say: () => undefined });
 const repository = new Repository({
-  restic: await findRestic({ cacheDir: CACHE_DIR, report: () => undefined }),
+  restic: await findRestic(),
   location: join(directory, 'repository'),
   password: 'test',
   cacheDir: join(directory, 'cache'),

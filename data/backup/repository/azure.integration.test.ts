@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { test } from 'node:test';
-import { CACHE_DIR } from '../../../common/paths.ts';
 import { findRestic } from '../../../platform/local/programs/programs.ts';
 import { renew, tls } from '../../../testing/harness/certificate.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
@@ -11,7 +10,7 @@ import { Repository } from './repository.ts';
 
 /* Runs restic against a server that fails every request in the way of Azure Blob Storage. */
 
-const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
+const restic = await findRestic();
 await renew('localhost');
 
 for (const [status, code, how] of [

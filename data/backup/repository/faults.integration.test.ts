@@ -3,7 +3,6 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { CACHE_DIR } from '../../../common/paths.ts';
 import { findRestic } from '../../../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
@@ -15,7 +14,7 @@ import { Uploader } from './uploader.ts';
 /* Injects the faults of an object store through a proxy. */
 
 const LIMIT = { timeout: 400_000 };
-const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
+const restic = await findRestic();
 const TABLE = randomBytes(300_000);
 
 async function setUp(t: TestContext) {

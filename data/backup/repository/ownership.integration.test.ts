@@ -10,7 +10,6 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { CACHE_DIR } from '../../../common/paths.ts';
 import { findRestic } from '../../../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
@@ -23,7 +22,7 @@ import { Uploader } from './uploader.ts';
 /* Copies a backup process's working directory, as a VM clone or a volume snapshot does. */
 
 const LIMIT = { timeout: 120_000 };
-const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
+const restic = await findRestic();
 
 const inWeeks = (weeks: number): number => Date.now() + weeks * 7 * 24 * 3600 * 1000;
 

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { CACHE_DIR } from '../../../common/paths.ts';
 import { findRestic } from '../../../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { startS3 } from '../testing/s3.ts';
@@ -11,7 +10,7 @@ import { Repository, type Upload } from './repository.ts';
 const LIMIT = { timeout: 60_000 };
 const SIGNAL = new AbortController().signal;
 
-const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
+const restic = await findRestic();
 const directory = temporaryDirectory('holdfast-repository-');
 mkdirSync(join(directory, 'data'));
 writeFileSync(join(directory, 'data', 'file'), 'x'.repeat(10_000));

@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { CACHE_DIR } from '../../../common/paths.ts';
 import { argvOf } from '../../../common/system/run.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
 import { findRestic } from '../../../platform/local/programs/programs.ts';
@@ -19,7 +18,7 @@ import { Uploader } from './uploader.ts';
 
 const LIMIT = { timeout: 170_000 };
 const SIGNAL = new AbortController().signal;
-const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
+const restic = await findRestic();
 const root = temporaryDirectory('holdfast-uploader-');
 
 /** Creates a repository and uploads an empty archive to it. */

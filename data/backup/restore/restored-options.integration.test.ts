@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { CACHE_DIR } from '../../../common/paths.ts';
 import { memberDirectory, runOnFiles } from '../../../common/servers/mysql/files.ts';
 import { makeData } from '../../../common/servers/mysql/initialize.ts';
 import { defaultZoneStatements } from '../../../common/servers/mysql/time-zones/default-time-zone.ts';
@@ -83,7 +82,7 @@ slowTest(
   { timeout: 180_000 },
   async (t) => {
     const { signal } = t;
-    const { mysqld } = await findMysql({ cacheDir: CACHE_DIR, report: () => undefined });
+    const { mysqld } = await findMysql();
     const directory = memberDirectory(temporaryDirectory('holdfast-options-'));
     await makeData(directory.data, { mysqld, lowerCaseNames: false, signal });
     const settings = { innodb_default_row_format: 'compact' };

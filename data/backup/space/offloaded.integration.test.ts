@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { CACHE_DIR } from '../../../common/paths.ts';
 import { findRestic } from '../../../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
@@ -18,7 +17,7 @@ const NAMES = ['000001-mysql-1-binlog.000001', '000002-mysql-1-binlog.000001'];
 
 /** Creates an archive of two binlogs, of which the first is offloaded. */
 async function setUp({ signal }: TestContext) {
-  const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
+  const restic = await findRestic();
   const directory = temporaryDirectory('holdfast-offloaded-');
   const [location, cacheDir] = [join(directory, 'restic'), join(directory, 'cache')];
   const repository = new Repository({ restic, location, password: 'a', cacheDir });

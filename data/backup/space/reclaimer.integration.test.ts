@@ -14,7 +14,6 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { CACHE_DIR } from '../../../common/paths.ts';
 import { run } from '../../../common/system/run.ts';
 import { findRestic } from '../../../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
@@ -33,7 +32,7 @@ const MB = 1e6;
 /** Creates a repository on a volume of 100 MB, with a full backup of each size and one binlog. */
 async function setUp(t: TestContext, sizes: readonly number[]) {
   const { signal } = t;
-  const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
+  const restic = await findRestic();
   const directory = temporaryDirectory('holdfast-reclaim-');
   const volume = new SmallVolume(join(directory, 'volume'), 100 * MB);
   t.after(() => volume[Symbol.dispose]());
@@ -176,7 +175,7 @@ slowTest('an upload that hangs on a full volume fails as out of space', OPTIONS,
   const { directory, volume, location } = await setUp(t, [MB]);
   const pipe = join(directory, 'never-written');
   await run(['mkfifo', pipe]);
-  const found = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
+  const found = await findRestic();
   const restic = { ...found, extraArgs: [`--cacert=${pipe}`] };
   const repository = new Repository({ restic, location, password: 'a', cacheDir: directory });
   volume.fill();

@@ -9,7 +9,7 @@ import { remove as removeFrom, type RemoveOptions } from '../../../data/backup/c
 import { repair as repairOne } from '../../../data/backup/commands/repair.ts';
 import type { Repository } from '../../../data/backup/repository/repository.ts';
 import { requireStatus } from '../commands/running.ts';
-import { shardDirectory, storedShards } from '../shards/paths.ts';
+import { shardDirectory, storedShards, shardDirectories } from '../shards/paths.ts';
 import { isDataDirectory, readSecrets } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { openRepository, workDirectoryOf } from './repository.ts';
@@ -24,9 +24,7 @@ interface Scope {
 }
 
 export const directoriesIn = ({ data, shard }: Scope): readonly string[] =>
-  shard === undefined
-    ? Array.from({ length: storedShards(data) }, (_, number) => shardDirectory(data, number))
-    : [data];
+  shard === undefined ? shardDirectories(data) : [data];
 
 /** `holdfast backup`: takes a full backup now, and shows its progress until it is verified. */
 export async function now(scope: Scope): Promise<number> {

@@ -122,7 +122,7 @@ export async function openRepository(
   const root = rootOf(dataDir, shard);
   const isConfigured = !isBuiltIn(root, config);
   const accessTo = isConfigured ? configuredAccess(root, config) : builtInAccess(root);
-  const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => {} });
+  const restic = await findRestic();
   const cacheDir = join(CACHE_DIR, 'restic');
   const ofShard = (number: number): Repository =>
     new Repository({ restic, ...accessTo(number), cacheDir });

@@ -3,13 +3,12 @@ import { hash } from 'node:crypto';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { CACHE_DIR } from '../../../common/paths.ts';
 import { Repository } from '../../../data/backup/repository/repository.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { findRestic } from '../programs/programs.ts';
 import { isUnannounced } from './restore-shards.ts';
 
-const restic = await findRestic({ cacheDir: CACHE_DIR, report: () => undefined });
+const restic = await findRestic();
 const directory = temporaryDirectory('holdfast-shards-');
 const REFUSED = /Nothing was restored, because shard 1 may have backups that cannot be read/;
 

@@ -19,7 +19,7 @@ import {
 } from '../../../data/backup/restore/restore.ts';
 import { settingsReport } from '../../../data/backup/restore/settings-report.ts';
 import { findMysql } from '../programs/programs.ts';
-import { shardDirectory, storedShards } from '../shards/paths.ts';
+import { shardDirectory, storedShards, shardDirectories } from '../shards/paths.ts';
 import { loadLocalConfig } from '../stack/config.ts';
 import { backupPassword, openDataDirectory, readSecrets } from '../stack/data-directory.ts';
 import { numbered, pathsIn } from '../stack/layout.ts';
@@ -81,8 +81,7 @@ export async function restore(options: Options): Promise<number> {
   const first = await findRestore(repositories.repository, target, clusters[0]);
   if (cluster === undefined) await refuseFork(first, of);
   try {
-    for (let shard = 0; shard < storedShards(partial); shard += 1)
-      endLeftMysqld(memberOf(shardDirectory(partial, shard)));
+    for (const directory of shardDirectories(partial)) endLeftMysqld(memberOf(directory));
     rmSync(partial, { recursive: true, force: true });
     await restoreShards(first, {
       repositories,

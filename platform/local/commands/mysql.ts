@@ -4,7 +4,6 @@ import { TimeoutError, until } from '../../../common/async/wait.ts';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import type { MemberAddress } from '../../../common/mysql/members.ts';
 import { DATABASE, USERS } from '../../../common/names.ts';
-import { CACHE_DIR } from '../../../common/paths.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
 import { argvOf, attached } from '../../../common/system/run.ts';
 import { findMysql } from '../programs/programs.ts';
@@ -49,7 +48,7 @@ const asksForRoot = (args: readonly string[]): boolean =>
 export async function mysql(dataDir: string, args: readonly string[]): Promise<number> {
   const primary = await waitForPrimary(dataDir);
   const passwords = readSecrets(pathsIn(dataDir).secrets).mysql;
-  const { mysql: client } = await findMysql({ cacheDir: CACHE_DIR, report: () => {} });
+  const { mysql: client } = await findMysql();
   const options = asksForRoot(args)
     ? [
         `--defaults-file=${writeOptions(dataDir, 'root', passwords.root)}`,

@@ -7,7 +7,7 @@ import { NotRunningError, Problem } from '../../../common/errors/problem.ts';
 import { ask, fetchJson, type HttpResponse } from '../../../common/system/http.ts';
 import { isAlive } from '../../../common/system/processes.ts';
 import type { StackStatus } from '../../status/view.ts';
-import { shardDirectory, storedShards } from '../shards/paths.ts';
+import { shardDirectories } from '../shards/paths.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { baseOf, pathsIn, portsFrom } from '../stack/layout.ts';
 import { readRecord, runningRecord, type SupervisorRecord } from '../supervisor/record.ts';
@@ -16,11 +16,11 @@ const STATUS_TIMEOUT_MS = 5000;
 
 /** Names of the processes that a killed supervisor left running on a data directory. */
 export const leftoversOn = (dataDir: string): readonly string[] =>
-  Array.from({ length: storedShards(dataDir) }, (_, shard) =>
-    (readRecord(pathsIn(shardDirectory(dataDir, shard)).record)?.processes ?? [])
+  shardDirectories(dataDir).flatMap((directory, shard) =>
+    (readRecord(pathsIn(directory).record)?.processes ?? [])
       .filter(isAlive)
       .map(({ name }) => (shard === 0 ? name : `shard-${shard}/${name}`)),
-  ).flat();
+  );
 
 /** The message, with a remedy, for a data directory on which no stack is running. */
 export function notRunning(dataDir: string): string {

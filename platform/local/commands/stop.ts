@@ -4,7 +4,7 @@ import { watchIo } from '../../../common/system/io-progress.ts';
 import { type Identity, isAlive, signalProcess } from '../../../common/system/processes.ts';
 import { EXIT, print } from '../../../common/terminal/command.ts';
 import { plainProgress } from '../../../common/terminal/progress.ts';
-import { shardDirectory, storedShards } from '../shards/paths.ts';
+import { shardDirectories } from '../shards/paths.ts';
 import { endLeft } from '../stack/bring-up.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { readRecord, type RecordedProcess } from '../supervisor/record.ts';
@@ -21,9 +21,9 @@ const PROGRESS_MS = 20_000;
 export async function stop({ data: dataDir }: { readonly data: string }): Promise<number> {
   // Looks for the supervisor's PID file in every shard's directory, because shard 0 may have
   // stopped before the others.
-  const records = Array.from({ length: storedShards(dataDir) }, (_, shard) =>
-    readRecord(pathsIn(shardDirectory(dataDir, shard)).record),
-  ).filter((found) => found !== undefined);
+  const records = shardDirectories(dataDir)
+    .map((directory) => readRecord(pathsIn(directory).record))
+    .filter((found) => found !== undefined);
   const [record] = records;
   if (record === undefined) {
     print(notRunning(dataDir));

@@ -15,11 +15,14 @@ import { pathFrom } from '../../../common/terminal/command.ts';
 const DIRECTORY = 'gateway-tls';
 const VALID_DAYS = 3650;
 
-/** The absolute paths of `gateway.tls`, if it is set. */
-export const ownCertificate = ({ gateway: { tls } }: Settings): PemFiles | undefined =>
-  tls.certificate === ''
+/** The absolute paths of a `tls` setting, if it is set. Without a key, the certificate's file has it. */
+export const pemFilesOf = ({ certificate, key }: PemFiles): PemFiles | undefined =>
+  certificate === ''
     ? undefined
-    : { certificate: pathFrom(tls.certificate), key: pathFrom(tls.key || tls.certificate) };
+    : { certificate: pathFrom(certificate), key: pathFrom(key || certificate) };
+
+export const ownCertificate = ({ gateway }: Settings): PemFiles | undefined =>
+  pemFilesOf(gateway.tls);
 
 /** The certificate and key files that the gateways use: the user's, or else the generated ones. */
 export function gatewayCertificate(dataDir: string, settings: Settings): PemFiles {

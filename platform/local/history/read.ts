@@ -3,7 +3,7 @@ import { Problem } from '../../../common/errors/problem.ts';
 import type { History, HistoryQuery } from '../../../common/history/entry.ts';
 import { readHistoryFile } from '../../../common/history/file.ts';
 import { combine, type StoredHistory } from '../../../common/history/stored.ts';
-import { shardDirectory, storedShards } from '../shards/paths.ts';
+import { shardDirectories } from '../shards/paths.ts';
 import { isDataDirectory } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 
@@ -35,10 +35,10 @@ export async function localHistory(dataDir: string, query: HistoryQuery = {}): P
         'directory. Check --data.',
       { code: 'INVALID_DATA_DIRECTORY' },
     );
-  const files = Array.from({ length: storedShards(dataDir) }, (_, shard) =>
-    Object.values(pathsIn(shardDirectory(dataDir, shard)).history).map((name) => ({ name, shard })),
+  const files = shardDirectories(dataDir).flatMap((directory, shard) =>
+    Object.values(pathsIn(directory).history).map((name) => ({ name, shard })),
   );
-  const parts = files.flat().map(async ({ name, shard }) => {
+  const parts = files.map(async ({ name, shard }) => {
     return { name, shard, content: await storedHistory(name).catch((error: Error) => error) };
   });
   return combine(await Promise.all(parts), query);

@@ -1,5 +1,6 @@
 import { Problem } from '../../../common/errors/problem.ts';
 import { seriesOf, SUPPORTED_SERIES } from '../../../common/mysql/series.ts';
+import { CACHE_DIR } from '../../../common/paths.ts';
 import type { VrrpPrograms } from '../../../common/servers/keepalived/kernel.ts';
 import type { ProgramsByName } from '../../../common/servers/programs/fetched.ts';
 import {
@@ -12,6 +13,8 @@ import type { Program } from '../../../common/system/run.ts';
 import { canFetch, fetchProducts, type FetchOptions } from './fetch.ts';
 
 export type { FetchProgress } from './fetch.ts';
+
+const SILENTLY: FetchOptions = { cacheDir: CACHE_DIR, report: () => {} };
 
 /** The programs that the stack starts, besides Node. */
 export interface Programs extends MysqlPrograms {
@@ -34,9 +37,10 @@ export async function findPrograms(options: FetchOptions): Promise<Programs> {
 }
 
 /** Finds or downloads only MySQL's programs. */
-export const findMysql = async (options: FetchOptions): Promise<MysqlPrograms> =>
+export const findMysql = async (options: FetchOptions = SILENTLY): Promise<MysqlPrograms> =>
   mysqlFrom(await findAll(['mysql'], options));
 
+type Finder = (options?: FetchOptions) => Promise<Program>;
 type Take = (product: Product, name: string) => Program;
 
 const mysqlFrom = (take: Take): MysqlPrograms => ({
@@ -69,11 +73,17 @@ async function findAll(products: readonly Product[], options: FetchOptions): Pro
 }
 
 /**
- * Finds or downloads restic.
- * @throws Problem that says how to install it
+ * Returns a function that finds or downloads a product whose only program has its name. That function
+ * throws a Problem that says how to install it.
  */
-export const findRestic = async (options: FetchOptions): Promise<Program> =>
-  (await findAll(['restic'], options))('restic', 'restic');
+const finderOf =
+  (product: Product): Finder =>
+  async (options = SILENTLY) =>
+    (await findAll([product], options))(product, product);
+
+export const findRestic: Finder = finderOf('restic');
+export const findSysbench: Finder = finderOf('sysbench');
+export const findHaproxy: Finder = finderOf('haproxy');
 
 /**
  * Finds or downloads the programs for the virtual IP.
@@ -87,20 +97,6 @@ export async function findVrrpPrograms(options: FetchOptions): Promise<VrrpProgr
     ip: take('iproute2', 'ip'),
   };
 }
-
-/**
- * Finds or downloads sysbench.
- * @throws Problem that says how to install it
- */
-export const findSysbench = async (options: FetchOptions): Promise<Program> =>
-  (await findAll(['sysbench'], options))('sysbench', 'sysbench');
-
-/**
- * Finds or downloads HAProxy.
- * @throws Problem that says how to install it
- */
-export const findHaproxy = async (options: FetchOptions): Promise<Program> =>
-  (await findAll(['haproxy'], options))('haproxy', 'haproxy');
 
 /**
  * Finds or downloads MySQL Router.

@@ -11,3 +11,7 @@ export function storedShards(dataDir: string): number {
   while (isDataDirectory(shardDirectory(dataDir, count))) count += 1;
   return count;
 }
+
+/** The data directories of all shards, by shard number. */
+export const shardDirectories = (dataDir: string): readonly string[] =>
+  Array.from({ length: storedShards(dataDir) }, (_, shard) => shardDirectory(dataDir, shard));

@@ -2,7 +2,6 @@ import { changedPaths } from '../../../common/config/describe.ts';
 import { ConfigError, type Variables } from '../../../common/config/environment.ts';
 import { fieldAt } from '../../../common/config/fields.ts';
 import { backupMode } from '../../../common/config/sections/backup.ts';
-import { CACHE_DIR } from '../../../common/paths.ts';
 import { validateOptions } from '../../../common/servers/mysql/options.ts';
 import { movingNotes, usesBuiltIn } from '../backup/last-repository.ts';
 import { prepareEdge } from '../edge.ts';
@@ -104,8 +103,7 @@ export async function reloadedParts(
     );
   checkNameCase({ ...parts, config });
   await validateForMembers(parts, config);
-  if (backupMode(config.settings) === 'configured')
-    await findRestic({ cacheDir: CACHE_DIR, report: () => {} });
+  if (backupMode(config.settings) === 'configured') await findRestic();
   checkOwnCertificate(config.settings);
   await prepareGatewayTls(parts.dataDir, config.settings);
   if (!config.settings.databaseOnly)

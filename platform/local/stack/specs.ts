@@ -40,33 +40,21 @@ function withPasswordsOfNow(
 /** Every process of the stack. */
 export function stackSpecs(parts: StackDependencies): readonly ProcessSpec[] {
   const { config } = parts;
-  const servers = endpointsOf('redis', config);
-  const sentinels = endpointsOf('sentinel', config);
+  const each = <T>(items: readonly T[], make: (now: StackDependencies, item: T) => ProcessSpec) =>
+    items.map((item) => (now: StackDependencies) => make(now, item));
+  const indexes = (kind: 'mysql' | 'web' | 'nginx'): readonly number[] =>
+    numbered(kind, config.counts).map(({ index }) => index);
   const all: readonly ((now: StackDependencies) => ProcessSpec)[] = [
-    ...numbered('mysql').map(
-      ({ index }) =>
-        (now: StackDependencies) =>
-          mysqlSpec(now, index),
-    ),
-    ...numbered('mysql').map((member) => (now: StackDependencies) => syncProxySpec(now, member)),
+    ...each(indexes('mysql'), mysqlSpec),
+    ...each(numbered('mysql'), syncProxySpec),
     operatorSpec,
     ...(config.settings.backup.enabled ? [backupSpec] : []),
-    ...gatewayIndexes(config.settings).map(
-      (index) => (now: StackDependencies) => gatewaySpec(now, index),
-    ),
-    ...servers.map((server) => (now: StackDependencies) => redisSpec(now, server)),
-    ...sentinels.map((sentinel) => (now: StackDependencies) => sentinelSpec(now, sentinel)),
-    ...numbered('web', config.counts).map(
-      ({ index }) =>
-        (now: StackDependencies) =>
-          webSpec(now, index),
-    ),
+    ...each(gatewayIndexes(config.settings), gatewaySpec),
+    ...each(endpointsOf('redis', config), redisSpec),
+    ...each(endpointsOf('sentinel', config), sentinelSpec),
+    ...each(indexes('web'), webSpec),
     ...(parts.network === undefined
-      ? numbered('nginx', config.counts).map(
-          ({ index }) =>
-            (now: StackDependencies) =>
-              nginxSpec(now, index),
-        )
+      ? each(indexes('nginx'), nginxSpec)
       : virtualIpSpecs(parts, parts.network)),
   ];
   return all.map((make) => withPasswordsOfNow(parts, make));

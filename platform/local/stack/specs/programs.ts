@@ -319,14 +319,6 @@ export const gatewayInstallLaunch = (
       .operator,
   });
 
-const migrationLaunch = (file: string, { config, secrets }: StackDependencies): Launch =>
-  ownLaunch(file, {
-    MYSQL_MEMBERS: membersText(membersFrom(config.basePort)),
-    MYSQL_SERVICE_PASSWORD: secrets.mysql.service,
-    LOG_LEVEL: config.settings.logLevel,
-    MYSQL_MIGRATION_PASSWORD: secrets.mysql.migration,
-  });
-
 /** The variables for a program that connects to one shard, with the current password. */
 function accessTo({ dataDir, config }: StackDependencies, shard: number): OwnProgram['env'] {
   const { mysql } = readSecrets(pathsIn(shardDirectory(dataDir, shard)).secrets);
@@ -354,14 +346,14 @@ export function setupLaunches(parts: StackDependencies): Readonly<Record<string,
   const { settings } = parts.config;
   return {
     ...(!settings.databaseOnly && {
-      'the schema migrations': migrationLaunch('service/migrate.ts', parts),
+      'the schema migrations': ownLaunch('service/migrate.ts', accessTo(parts, 0)),
     }),
     ...(gatewayAddress(settings) && {
       "installing the gateway's procedures": gatewayInstallLaunch(parts, 0),
     }),
-    'loading the time zones': migrationLaunch(
+    'loading the time zones': ownLaunch(
       'common/servers/mysql/time-zones/time-zones-process.ts',
-      parts,
+      accessTo(parts, 0),
     ),
   };
 }

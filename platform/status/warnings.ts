@@ -1,0 +1,57 @@
+import type { OperatorView } from '../../operator/view.ts';
+import type { StatusView } from './view.ts';
+
+/* What `status` and `doctor` warn of. None of it makes an installation unhealthy. */
+
+export interface Warning {
+  readonly reason: string;
+  readonly remedy: string;
+}
+
+const HELD_EVENTS: Warning = {
+  reason: 'Scheduled events do not run, because a restore has held them.',
+  remedy: 'Disable those that must not run, then run npx holdfast resume --events.',
+};
+
+/** The warnings about the volumes of one operator's members. */
+export const volumeWarningsOf = (operator?: OperatorView | null): readonly Warning[] =>
+  (operator?.members ?? []).flatMap(({ volume }) => volume?.warning ?? []);
+
+const keylessWarnings = (
+  tables: OperatorView['keylessTables'],
+  where: string,
+): readonly Warning[] =>
+  (tables ?? []).map(({ table, rows, statement }) => ({
+    reason:
+      `The table ${table}${where} has about ${rows.toLocaleString('en-US')} rows and no primary ` +
+      'key, so updates and deletes in it can cause replication lag.',
+    remedy:
+      'Make unique columns its primary key, or add an AUTO_INCREMENT key, with which each insert ' +
+      'into this table changes LAST_INSERT_ID(). This SQL adds one, and blocks writes to the ' +
+      `table while it runs: ${statement}`,
+  }));
+
+/** Returns the warnings of all shards, by the ID of the doctor's check. */
+export function warningsOf(status: StatusView): Readonly<Record<string, readonly Warning[]>> {
+  const { operator, shards = [], warnings: placement = [] } = status;
+  const further = shards.slice(1);
+  return {
+    placement,
+    volumes: [
+      ...volumeWarningsOf(operator),
+      ...further.flatMap(({ shard, volumeWarnings = [] }) =>
+        volumeWarnings.map(({ reason, remedy }) => ({
+          reason: `Shard ${shard}: ${reason}`,
+          remedy,
+        })),
+      ),
+    ],
+    tables: [
+      ...keylessWarnings(operator?.keylessTables, ''),
+      ...further.flatMap(({ shard, keylessTables }) =>
+        keylessWarnings(keylessTables, ` on shard ${shard}`),
+      ),
+    ],
+    events: [operator, ...shards].some((one) => one?.eventsHeld === true) ? [HELD_EVENTS] : [],
+  };
+}
