@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { appendFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
@@ -20,11 +19,11 @@ import { connectApplication } from './testing/application.ts';
 import {
   assertAccessible,
   assertNoViolations,
-  findChromium,
-  NO_BROWSER,
   openBrowser,
   openPage,
   SCREENS,
+  NEEDS_BROWSER,
+  saveScreenshot,
 } from './testing/browser.ts';
 import { assertOnlyForKey } from './testing/canary.ts';
 import { press as pressOn, runEpisodes } from './testing/episodes.ts';
@@ -32,10 +31,7 @@ import { overlapsOn } from './testing/overlaps.ts';
 import { assertRefusesEverything } from './testing/read-only.ts';
 import { Visitor } from './testing/visitor.ts';
 
-const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
-
-/** If set, a screenshot of the read-only dashboard is saved in this directory. */
-const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];
+const OPTIONS = { timeout: 170_000, skip: NEEDS_BROWSER };
 
 let stack: TestStack;
 let browser: Browser;
@@ -106,7 +102,7 @@ test(
     await page.waitForSelector('#no-key:has-text("npx holdfast dashboard")');
     assert.equal(await page.locator('button:not(.part):visible, .load:visible').count(), 0);
     assert.equal(await textOf('rate'), 'test load is off');
-    if (SHOTS !== undefined) await page.screenshot({ path: join(SHOTS, 'no-key.png') });
+    await saveScreenshot(page, 'no-key');
     const { pid, processes } = await stack.status();
     const commands = [pid, ...processes.map((one) => one.pid ?? pid)].map(commandLine).join();
     assert.ok(!commands.includes(stack.dashboardLink.split('#key=')[1] ?? ''));
@@ -415,14 +411,14 @@ test(
     await Promise.all([stack.dashboardLink, readOnlyLink].map(assertCanaryOnlyForKey));
     await page.goto(readOnlyLink);
     await assertAgreement(stack, page, /^Critical \/ blocked.*canary_table/);
-    if (SHOTS !== undefined) await page.screenshot({ path: join(SHOTS, 'blocked.png') });
+    await saveScreenshot(page, 'blocked');
     const epoch = (await stack.status()).operator?.epoch ?? 0;
 
     await stack.stop();
     await page.waitForSelector('#state:text-is("not running")');
     assert.equal(await textOf('level'), 'Stopped');
     assert.equal(await page.locator('.part:visible').count(), 0);
-    if (SHOTS !== undefined) await page.screenshot({ path: join(SHOTS, 'stopped.png') });
+    await saveScreenshot(page, 'stopped');
     await page.goto('about:blank');
     await stack.start(...set('local.dashboard=read-only'));
     await stack.healthy();
@@ -469,8 +465,7 @@ test(
     for (let number = 2; number <= epoch; number += 1)
       await one.waitForSelector(`#failovers small:text-is("epoch ${number}")`);
     assert.deepEqual(await overlapsOn(one), []);
-    if (SHOTS !== undefined)
-      await one.screenshot({ path: join(SHOTS, 'read-only.png'), fullPage: true });
+    await saveScreenshot(one, 'read-only', true);
     await assertNoViolations(one);
 
     assert.deepEqual(await footprint(), before);

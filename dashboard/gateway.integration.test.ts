@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { TestStack } from '../testing/fixtures/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { connectApplication } from './testing/application.ts';
-import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
+import { openBrowser, openPage, NEEDS_BROWSER, saveScreenshot } from './testing/browser.ts';
 import { overlapsOn } from './testing/overlaps.ts';
 
-const OPTIONS = { timeout: 280_000, skip: findChromium() === undefined ? NO_BROWSER : false };
-const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];
+const OPTIONS = { timeout: 280_000, skip: NEEDS_BROWSER };
 
 slowTest(
   'without the web stack, the dashboard shows how many gateway sessions were resumed, replayed or failed in a failover',
@@ -47,7 +45,7 @@ slowTest(
     await writer.query('COMMIT');
     await assert.rejects(unlucky.query('INSERT INTO orders VALUES (2)'), { errno: 1213 });
     assert.deepEqual((await reader.query('SELECT id FROM orders'))[0], [{ id: 1 }]);
-    if (SHOTS !== undefined) await page.screenshot({ path: join(SHOTS, 'database-only.png') });
+    await saveScreenshot(page, 'database-only');
     assert.deepEqual(await overlapsOn(page), []);
 
     const gateways = (await stack.status()).processes.filter(({ kind }) => kind === 'gateway');

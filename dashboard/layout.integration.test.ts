@@ -1,17 +1,19 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { slowTest } from '../testing/tiers.ts';
-import { assertNoViolations, findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
+import {
+  assertNoViolations,
+  openBrowser,
+  NEEDS_BROWSER,
+  saveScreenshot,
+} from './testing/browser.ts';
 import { MARKUP, openFakeInstallation } from './testing/installation.ts';
 import { overlapsOn } from './testing/overlaps.ts';
 import { openScene, virtualIpAt, type Scene } from './testing/scene.ts';
 import { MYSQL_ONLY, shardsOf, type Counts } from './testing/status.ts';
 
-const OPTIONS = { timeout: 170_000, skip: findChromium() === undefined ? NO_BROWSER : false };
-/** If set, a screenshot of each layout is saved in this directory. */
-const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];
+const OPTIONS = { timeout: 170_000, skip: NEEDS_BROWSER };
 
 const DEFAULT: Counts = { nginx: 2, web: 2, redis: 3, sentinel: 3, gateway: 2 };
 const LARGE: Counts = { nginx: 2, web: 8, redis: 5, sentinel: 3, gateway: 0 };
@@ -66,9 +68,7 @@ async function assertNoOverlap(page: Page, layout: string): Promise<void> {
   for (const font of ['', "'DejaVu Sans', Verdana, sans-serif"]) {
     await page.evaluate(`document.documentElement.style.setProperty('--sans', "${font}")`);
     const name = `${page.viewportSize()?.width}-${layout}-${font === '' ? 'system' : 'dejavu'}`;
-    if (SHOTS !== undefined) {
-      await page.screenshot({ path: join(SHOTS, `${name}.png`), fullPage: true });
-    }
+    await saveScreenshot(page, name, true);
     assert.deepEqual({ [name]: await overlapsOn(page) }, { [name]: [] });
   }
 }

@@ -4,12 +4,12 @@ import type { DashboardEvent } from './protocol.ts';
 import { serveDashboard } from './server/http/server.ts';
 import { replayed } from './server/recording.ts';
 import { viewOf } from './server/view.ts';
-import { findChromium, NO_BROWSER, openBrowser } from './testing/browser.ts';
+import { openBrowser, NEEDS_BROWSER } from './testing/browser.ts';
 import { everythingFor } from './testing/canary.ts';
 import { MYSQL_ONLY, observed } from './testing/status.ts';
 import { Visitor } from './testing/visitor.ts';
 
-const OPTIONS = { timeout: 120_000, skip: findChromium() === undefined ? NO_BROWSER : false };
+const OPTIONS = { timeout: 120_000, skip: NEEDS_BROWSER };
 
 const AT = Date.UTC(2026, 0, 1);
 

@@ -5,10 +5,10 @@ import { waitFor } from '../drills/harness/wait.ts';
 import { TestStack } from '../testing/fixtures/stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import type { DashboardEvent } from './protocol.ts';
-import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
+import { openBrowser, openPage, NEEDS_BROWSER } from './testing/browser.ts';
 import { Visitor } from './testing/visitor.ts';
 
-const OPTIONS = { timeout: 300_000, skip: findChromium() === undefined ? NO_BROWSER : false };
+const OPTIONS = { timeout: 300_000, skip: NEEDS_BROWSER };
 const WAIT_MS = 90_000;
 const POLL_MS = 250;
 

@@ -1,15 +1,12 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { stateOf } from '../common/system/processes.ts';
 import { TestStack } from '../testing/fixtures/stack.ts';
-import { findChromium, NO_BROWSER, openBrowser, openPage } from './testing/browser.ts';
-
-const SHOTS = process.env['HOLDFAST_SCREENSHOTS'];
+import { openBrowser, openPage, NEEDS_BROWSER, saveScreenshot } from './testing/browser.ts';
 
 function missing(): string | false {
-  if (findChromium() === undefined) return NO_BROWSER;
+  if (NEEDS_BROWSER) return NEEDS_BROWSER;
   return spawnSync('unshare', ['-Urnm', 'true']).status !== 0 && 'User namespaces are unavailable.';
 }
 
@@ -36,8 +33,7 @@ test(
     await holds('nginx-1');
     await page.waitForSelector('#facts li:has-text("held by nginx-1")');
     assert.deepEqual(await states(), ['stopped', 'stopped']);
-    if (SHOTS !== undefined)
-      await page.screenshot({ path: join(SHOTS, 'paused.png'), fullPage: true });
+    await saveScreenshot(page, 'paused', true);
 
     await page.click('#edge-resume');
     await page.waitForSelector('#nginx-0[data-level=healthy][data-fault=""]');

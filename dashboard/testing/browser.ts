@@ -7,18 +7,28 @@ import { type Browser, chromium, type Page } from 'playwright-core';
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome-stable', 'google-chrome'];
 
 /** The skip reason for browser tests. */
-export const NO_BROWSER =
+const NO_BROWSER =
   `There is no Chromium: install it (${NAMES.join(', ')} on PATH), or name ` +
   'it with HOLDFAST_CHROMIUM.';
 
 /** Returns the path of the Chromium executable, or undefined if none is installed. */
-export function findChromium(): string | undefined {
+function findChromium(): string | undefined {
   const named = process.env['HOLDFAST_CHROMIUM'];
   if (named !== undefined && named !== '') return named;
   const directories = (process.env['PATH'] ?? '').split(delimiter);
   return NAMES.flatMap((name) => directories.map((directory) => join(directory, name))).find(
     (path) => existsSync(path),
   );
+}
+
+/** The `skip` option of a test that needs a browser. */
+export const NEEDS_BROWSER: string | false = findChromium() === undefined && NO_BROWSER;
+
+/** Saves a screenshot in the directory that `HOLDFAST_SCREENSHOTS` names, if it is set. */
+export async function saveScreenshot(page: Page, name: string, fullPage = false): Promise<void> {
+  const directory = process.env['HOLDFAST_SCREENSHOTS'];
+  if (directory !== undefined)
+    await page.screenshot({ path: join(directory, `${name}.png`), fullPage });
 }
 
 /**

@@ -3,10 +3,10 @@ import { globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import {
-  findChromium,
-  NO_BROWSER,
   openBrowser,
   openPage,
+  NEEDS_BROWSER,
+  saveScreenshot,
 } from '../../dashboard/testing/browser.ts';
 import { applierOn } from '../../data/migrate/access/applier.ts';
 import { clusterServer } from '../../data/migrate/server.ts';
@@ -80,14 +80,13 @@ test('when a statement-format write on the source breaks the migration, the stat
   assert.match(await metrics(), /^broken 1$/m);
   await t.test(
     'the dashboard shows that the migration is broken, and suggests migrate cancel',
-    { skip: !findChromium() && NO_BROWSER },
+    { skip: NEEDS_BROWSER },
     async () => {
       await using browser = await openBrowser();
       const page = await openPage(browser);
       await page.goto(stack.dashboardLink);
       await page.waitForSelector('#warnings .red:has-text("migrate cancel")');
-      const shots = process.env['HOLDFAST_SCREENSHOTS'];
-      if (shots !== undefined) await page.screenshot({ path: join(shots, 'migration.png') });
+      await saveScreenshot(page, 'migration');
     },
   );
 });

@@ -1,19 +1,15 @@
 import assert from 'node:assert/strict';
 import { delimiter, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { memberDirectory } from '../../../common/servers/mysql/files.ts';
 import { signalGroup } from '../../../common/system/processes.ts';
 import { runCli } from '../../../drills/harness/cli.ts';
-import { SLOW, waitFor } from '../../../drills/harness/wait.ts';
 import { requireRunning } from '../../../platform/local/commands/running.ts';
-import { pathsIn } from '../../../platform/local/stack/layout.ts';
 import { set, TestStack } from '../../../testing/fixtures/stack.ts';
 import { DEADLOCK_APPLIERS } from '../../../testing/fixtures/xa.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
-import { testPrograms } from '../../../testing/harness/servers.ts';
+import { queryRestored } from '../../../testing/releases/release.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { startPrivateMysqld } from '../private-mysqld.ts';
-import type { BackupView } from '../status.ts';
+import { restorableNow } from '../testing/stack.ts';
 
 /* Tests transactions that a restore cannot replay. MYSQL_84_DIR must point to MySQL 8.4. */
 
@@ -38,20 +34,6 @@ async function startStack(t: TestContext): Promise<TestStack> {
   for (const sql of SCHEMA) await stack.query(sql);
   await restorableNow(stack);
   return stack;
-}
-
-async function restorableNow(stack: TestStack): Promise<BackupView> {
-  const now = new Date().toISOString();
-  let backup: BackupView | null | undefined;
-  const isUploaded = async (): Promise<boolean> => {
-    // Force an upload by logging a no-op statement. Without writes, binlogs are uploaded only once
-    // a minute.
-    await stack.query('DROP TABLE IF EXISTS shop.absent');
-    ({ backup } = await stack.status());
-    return (backup?.restorableUntil ?? '') > now;
-  };
-  await waitFor('the upload', isUploaded, { ...SLOW, everyMs: 1000 });
-  return backup ?? assert.fail();
 }
 
 /** Runs `work`, then waits until both replicas have been re-seeded. */
@@ -96,11 +78,7 @@ async function restored(
     stack.env,
   );
   if (code !== 0) return stderr;
-  const { mysqld } = await testPrograms();
-  const directory = memberDirectory(pathsIn(data).process('mysql-0'));
-  const server = await startPrivateMysqld({ mysqld, directory, signal });
-  const rows = await server.query(sql);
-  await server.kill();
+  const rows = await queryRestored(data, sql, signal);
   return rows.map(({ id }) => String(id)).join();
 }
 

@@ -10,7 +10,6 @@ import {
 } from '../../../common/servers/mysql/fingerprints/fingerprints.ts';
 import { makeData } from '../../../common/servers/mysql/initialize.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { findRestic } from '../../../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { openReplication, value } from '../../../testing/harness/replication.ts';
 import { type TestMember, startMembers, testPrograms } from '../../../testing/harness/servers.ts';
@@ -21,8 +20,8 @@ import { Stream } from '../binlogs/stream.ts';
 import { snapshotOf } from '../members/inspect.ts';
 import { startPrivateMysqld } from '../private-mysqld.ts';
 import type { Copy } from '../repository/catalog.ts';
-import { Repository } from '../repository/repository.ts';
 import { carryOut, findRestore } from '../restore/restore.ts';
+import { repositoryIn } from '../testing/repository.ts';
 import { makeCopy } from './copy.ts';
 
 /* Tests backup verification on a primary and a replica that contain user databases. */
@@ -67,12 +66,7 @@ await replicated(`CREATE DATABASE ${ODD}; USE ${ODD};
 
 const archive = Archive.open(join(directory, 'archive'), mysqld.version);
 const follower = new Follower({ archive, members, access, mysqlbinlog, say: () => undefined });
-const repository = new Repository({
-  restic: await findRestic(),
-  location: join(directory, 'repository'),
-  password: 'test',
-  cacheDir: join(directory, 'cache'),
-});
+const repository = repositoryIn(directory);
 await repository.create();
 await waitFor('both members', () => follower.look().then(() => follower.isWhole));
 let polling = setInterval(() => archive.look(), 200);
@@ -323,7 +317,7 @@ test(
   'a backup is refused if a MyISAM table has rows, even if those rows exist only on the primary',
   LIMIT,
   async (t) => {
-    // Simulate a MyISAM table from an earlier release, whose rows the replica lost in a re-seed.
+    // Simulate a stored MyISAM table, whose rows the replica lost in a re-seed.
     await primary.stop();
     const old = await startPrivateMysqld({
       mysqld,

@@ -3,14 +3,12 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { test } from 'node:test';
-import { findRestic } from '../../../platform/local/programs/programs.ts';
 import { renew, tls } from '../../../testing/harness/certificate.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
-import { Repository } from './repository.ts';
+import { repositoryIn } from '../testing/repository.ts';
 
 /* Runs restic against a server that fails every request in the way of Azure Blob Storage. */
 
-const restic = await findRestic();
 await renew('localhost');
 
 for (const [status, code, how] of [
@@ -30,7 +28,6 @@ for (const [status, code, how] of [
       AZURE_ACCOUNT_SAS: 'sig=test',
       RESTIC_CACERT: tls.ca,
     });
-    const cacheDir = temporaryDirectory('holdfast-azure-');
-    const repository = new Repository({ restic, location: 'azure:box:/', password: 'a', cacheDir });
+    const repository = repositoryIn(temporaryDirectory('holdfast-azure-'), 'azure:box:/');
     await assert.rejects(repository.find(), new RegExp(`; ERROR CODE: ${code}`));
   });

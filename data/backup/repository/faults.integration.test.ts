@@ -3,18 +3,14 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { findRestic } from '../../../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { Archive } from '../binlogs/archive.ts';
 import { credentials, refuse, startObjectStore } from '../testing/object-store.ts';
-import { Repository } from './repository.ts';
-import { Uploader } from './uploader.ts';
+import { openUploader, repositoryIn } from '../testing/repository.ts';
 
 /* Injects the faults of an object store through a proxy. */
 
 const LIMIT = { timeout: 400_000 };
-const restic = await findRestic();
 const TABLE = randomBytes(300_000);
 
 async function setUp(t: TestContext) {
@@ -22,13 +18,7 @@ async function setUp(t: TestContext) {
   t.after(state.stop);
   Object.assign(process.env, credentials('first'));
   const directory = temporaryDirectory('holdfast-faults-');
-  const { location } = state;
-  const repository = new Repository({
-    restic,
-    location,
-    password: 'a',
-    cacheDir: join(directory, 'cache'),
-  });
+  const repository = repositoryIn(directory, state.location);
   await repository.create();
   const data = join(directory, 'data');
   mkdirSync(data);
@@ -80,8 +70,7 @@ slowTest(
   LIMIT,
   async (t) => {
     const { state, directory } = await setUp(t);
-    const at = (location: string, password: string) =>
-      new Repository({ restic, location, password, cacheDir: join(directory, 'cache') });
+    const at = (location: string, password: string) => repositoryIn(directory, location, password);
     assert.equal(await at(`${state.location}-other`, 'a').exists(), false);
     await assert.rejects(at(state.location, 'b').exists(), { code: 'BACKUP_PASSWORD_INVALID' });
     state.stop();
@@ -117,9 +106,7 @@ slowTest('rotated credentials are used without a restart', LIMIT, async (t) => {
 
 slowTest('a failed prune stays a problem until a prune succeeds', LIMIT, async (t) => {
   const { state, directory, repository } = await setUp(t);
-  const archive = Archive.open(join(directory, 'archive'), '9.7.4');
-  archive.begin(new Map());
-  const uploader = new Uploader({ archive, repository, directory, uploadMs: 5000 });
+  const { uploader } = openUploader(directory, repository);
   for (let count = 0; count < 3; count += 1) await uploader.upload(t.signal);
   state.fault = ({ method, url = '' }, response) =>
     method === 'DELETE' && !url.includes('/locks/') && refuse(response);
@@ -140,9 +127,7 @@ slowTest('a failed prune stays a problem until a prune succeeds', LIMIT, async (
 
 slowTest('a bucket that denies DELETE gets no more requests than any other', LIMIT, async (t) => {
   const { state, directory, repository } = await setUp(t);
-  const archive = Archive.open(join(directory, 'archive'), '9.7.4');
-  archive.begin(new Map());
-  const uploader = new Uploader({ archive, repository, directory, uploadMs: 5000 });
+  const { archive, uploader } = openUploader(directory, repository);
   let now = Date.now();
   t.mock.method(Date, 'now', () => now);
   /** Counts the requests of this many intervals, each of which has something new. */

@@ -10,39 +10,28 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { findRestic } from '../../../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { Archive, UPLOADED } from '../binlogs/archive.ts';
+import { UPLOADED } from '../binlogs/archive.ts';
 import { remove } from '../commands/remove.ts';
 import { findRestore } from '../restore/restore.ts';
+import { openUploader, repositoryIn, restic } from '../testing/repository.ts';
 import { Repository } from './repository.ts';
-import { Uploader } from './uploader.ts';
 
 /* Copies a backup process's working directory, as a VM clone or a volume snapshot does. */
 
 const LIMIT = { timeout: 120_000 };
-const restic = await findRestic();
 
 const inWeeks = (weeks: number): number => Date.now() + weeks * 7 * 24 * 3600 * 1000;
 
 async function setUp(t: TestContext, location = 'restic') {
   const root = temporaryDirectory('holdfast-fork-');
-  const options = {
-    restic,
-    location: join(root, location),
-    password: 'a',
-    cacheDir: join(root, 'cache'),
-  };
-  const repository = new Repository(options);
+  const repository = repositoryIn(root, join(root, location));
   const forks: string[] = [];
   /** Starts an uploader. Each upload is recognized by its epoch. */
   const start = (name: string, to = repository) => {
-    const directory = join(root, name);
-    const archive = Archive.open(join(directory, 'archive'), '9.7.4');
-    if (archive.catalog.sections.length === 0) archive.begin(new Map());
     const onFork = (): number => forks.push(name);
-    const uploader = new Uploader({ archive, repository: to, directory, uploadMs: 5000, onFork });
+    const { archive, uploader } = openUploader(join(root, name), to, { onFork });
     const upload = (epoch: number): Promise<void> => {
       archive.note({ epoch, undone: '' });
       return uploader.uploadNew(t.signal);
@@ -78,7 +67,6 @@ async function setUp(t: TestContext, location = 'restic') {
   const snapshot = await production.backUp(1);
   return {
     root,
-    options,
     repository,
     forks,
     start,
@@ -181,10 +169,7 @@ slowTest('a repository that was copied along is continued, but no other one', LI
     'production/restic',
   );
   copy('staging');
-  const staging = start(
-    'staging',
-    new Repository({ ...options, location: join(root, 'staging/restic') }),
-  );
+  const staging = start('staging', repositoryIn(root, join(root, 'staging/restic')));
   await staging.upload(2);
   assert.deepEqual([forks, staging.uploader.catalog.copies.length], [[], 1]);
   const misconfigured = start('staging', repository);
@@ -243,9 +228,10 @@ slowTest('a cluster whose backups were removed starts over', LIMIT, async (t) =>
 });
 
 slowTest('only a retired cluster is removed, and only when confirmed', LIMIT, async (t) => {
-  const { root, options, repository, cluster, snapshot } = await setUp(t);
+  const { root, repository, cluster, snapshot } = await setUp(t);
   const old = { ...restic, extraArgs: ['--time=2026-01-01 00:00:00'] };
   const upload = { cluster: 'retired', kind: 'copy', directory: root, names: ['data'] } as const;
+  const options = { location: repository.location, password: 'a', cacheDir: join(root, 'cache') };
   await new Repository({ ...options, restic: old }).upload({ ...upload, report() {} }, t.signal);
   await assert.rejects(remove(repository, { cluster, yes: true }), /may still be running/);
   await assert.rejects(remove(repository, { cluster: 'retire', yes: true }), /has no backups/);

@@ -2,22 +2,21 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { findRestic } from '../../../platform/local/programs/programs.ts';
+import { upgradeCatalog } from '../../../common/upgrades/backup-catalog.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
+import { repositoryIn } from '../testing/repository.ts';
 import { startS3 } from '../testing/s3.ts';
-import { Repository, type Upload } from './repository.ts';
+import { type Upload } from './repository.ts';
 
 const LIMIT = { timeout: 60_000 };
 const SIGNAL = new AbortController().signal;
 
-const restic = await findRestic();
 const directory = temporaryDirectory('holdfast-repository-');
 mkdirSync(join(directory, 'data'));
 writeFileSync(join(directory, 'data', 'file'), 'x'.repeat(10_000));
 writeFileSync(join(directory, 'data', 'archive.json'), '{"epoch":7}');
 
-const at = (location: string, password = 'secret'): Repository =>
-  new Repository({ restic, location, password, cacheDir: join(directory, 'cache') });
+const at = (location: string, password?: string) => repositoryIn(directory, location, password);
 const upload = (cluster: string, kind: Upload['kind'] = 'copy'): Upload => ({
   cluster,
   kind,
@@ -39,7 +38,7 @@ test('an uploaded snapshot can be restored until it is pruned', LIMIT, async (co
   await repository.upload(upload('one', 'binlogs'), SIGNAL);
   const { id: snapshot } = await repository.upload(upload('one', 'binlogs'), SIGNAL);
   const [archived, ...others] = await repository.archived();
-  assert.deepEqual([archived?.catalog, others], [{ epoch: 7 }, []]);
+  assert.deepEqual([archived?.catalog, others], [upgradeCatalog({ epoch: 7 }), []]);
   assert.ok(archived?.snapshot.startsWith(snapshot), 'the last one');
   await repository.tidy('one', [second.id]);
   await assert.rejects(repository.read(first.id, 'file'));

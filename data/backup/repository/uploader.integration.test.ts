@@ -7,29 +7,23 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { argvOf } from '../../../common/system/run.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { findRestic } from '../../../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { Archive } from '../binlogs/archive.ts';
-import { Repository } from './repository.ts';
+import { openUploader, repositoryIn, restic } from '../testing/repository.ts';
 import { Uploader } from './uploader.ts';
 
 /* Tests concurrent uploads, prunes, integrity checks and restores in one repository. */
 
 const LIMIT = { timeout: 170_000 };
 const SIGNAL = new AbortController().signal;
-const restic = await findRestic();
 const root = temporaryDirectory('holdfast-uploader-');
 
 /** Creates a repository and uploads an empty archive to it. */
 async function setUp(name: string) {
   const directory = join(root, name);
   const location = join(directory, 'restic');
-  const cacheDir = join(directory, 'cache');
-  const repository = new Repository({ restic, location, password: 'a', cacheDir });
-  const archive = Archive.open(join(directory, 'archive'), '9.7.4');
-  archive.begin(new Map());
-  const uploader = new Uploader({ archive, repository, directory, uploadMs: 5000 });
+  const repository = repositoryIn(directory);
+  const { archive, uploader } = openUploader(directory, repository);
   await uploader.uploadNew(SIGNAL);
   const { cluster } = archive.catalog;
   return { directory, location, repository, archive, uploader, cluster };

@@ -4,19 +4,17 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DATABASE } from '../../../common/names.ts';
-import { memberDirectory } from '../../../common/servers/mysql/files.ts';
 import { fetchJson } from '../../../common/system/http.ts';
 import { signalGroup } from '../../../common/system/processes.ts';
 import { asEnvironment, freeConfig, startCli, stdoutOf } from '../../../drills/harness/cli.ts';
 import { killStack, connectAsRoot } from '../../../drills/harness/stack.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { pathsIn, portsFrom } from '../../../platform/local/stack/layout.ts';
+import { portsFrom } from '../../../platform/local/stack/layout.ts';
 import type { StackStatus } from '../../../platform/status/view.ts';
 import { startLoad } from '../../../service/testing/load.ts';
 import { startUntilReady } from '../../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
-import { testPrograms } from '../../../testing/harness/servers.ts';
-import { startPrivateMysqld } from '../private-mysqld.ts';
+import { queryRestored } from '../../../testing/releases/release.ts';
 import { startS3 } from '../testing/s3.ts';
 
 /* An end-to-end test of backup and restore through the CLI. */
@@ -144,11 +142,8 @@ test(
     for (const address of late) assert.ok(!there.has(address), `${address} follows the target`);
 
     await restore(newest);
-    const { mysqld } = await testPrograms();
-    const member = memberDirectory(pathsIn(newest).process('mysql-0'));
-    const alone = await startPrivateMysqld({ mysqld, directory: member, signal: t.signal });
-    const last = new Set((await alone.query(sql)).map(({ address }) => String(address)));
-    await alone.kill();
+    const restored = await queryRestored(newest, sql, t.signal);
+    const last = new Set(restored.map(({ address }) => String(address)));
     assert.deepEqual(taggedIn(last), ['tagged 4']);
     for (const address of late) assert.ok(last.has(address), `${address} is lost`);
     for (const address of early) assert.ok(!last.has(address), `${address} survived the TRUNCATE`);

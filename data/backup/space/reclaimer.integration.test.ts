@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import {
   closeSync,
-  copyFileSync,
   existsSync,
   mkdirSync,
   openSync,
@@ -15,35 +14,35 @@ import {
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { run } from '../../../common/system/run.ts';
-import { findRestic } from '../../../platform/local/programs/programs.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { NEEDS_MOUNT, SmallVolume } from '../../../testing/harness/small-volume.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { Archive } from '../binlogs/archive.ts';
 import { Repository } from '../repository/repository.ts';
 import { Uploader } from '../repository/uploader.ts';
+import {
+  BINLOG,
+  openUploader,
+  receiveBinlog,
+  repositoryIn,
+  restic,
+} from '../testing/repository.ts';
 import { volumeOf } from './measure.ts';
 import { Reclaimer } from './reclaimer.ts';
 
 const OPTIONS = { skip: NEEDS_MOUNT, timeout: 600_000 };
-const BINLOG = join(import.meta.dirname, '../testing/three-transactions.binlog');
 const MB = 1e6;
 
 /** Creates a repository on a volume of 100 MB, with a full backup of each size and one binlog. */
 async function setUp(t: TestContext, sizes: readonly number[]) {
   const { signal } = t;
-  const restic = await findRestic();
   const directory = temporaryDirectory('holdfast-reclaim-');
   const volume = new SmallVolume(join(directory, 'volume'), 100 * MB);
   t.after(() => volume[Symbol.dispose]());
   const location = join(volume.directory, 'restic');
-  const cacheDir = join(directory, 'cache');
-  const repository = new Repository({ restic, location, password: 'a', cacheDir });
-  const archive = Archive.open(join(directory, 'archive'), '9.7.4');
-  archive.begin(new Map());
-  copyFileSync(BINLOG, `${archive.nextPrefix('mysql-1')}binlog.000001`);
-  archive.look();
-  const uploader = new Uploader({ archive, repository, directory, uploadMs: 5000 });
+  const repository = repositoryIn(directory, location);
+  const { archive, uploader } = openUploader(directory, repository);
+  receiveBinlog(archive);
   await repository.create();
   const data = join(directory, 'data');
   mkdirSync(data);
@@ -86,8 +85,7 @@ slowTest(
       10 * MB,
       10 * MB,
     ]);
-    copyFileSync(BINLOG, `${archive.nextPrefix('mysql-1')}binlog.000001`);
-    archive.look();
+    receiveBinlog(archive);
     writeFileSync(`${archive.nextPrefix('mysql-1')}binlog.000002`, randomBytes(30 * MB));
     for (const round of [1, 2]) {
       await uploader.uploadNew(t.signal);
@@ -175,9 +173,13 @@ slowTest('an upload that hangs on a full volume fails as out of space', OPTIONS,
   const { directory, volume, location } = await setUp(t, [MB]);
   const pipe = join(directory, 'never-written');
   await run(['mkfifo', pipe]);
-  const found = await findRestic();
-  const restic = { ...found, extraArgs: [`--cacert=${pipe}`] };
-  const repository = new Repository({ restic, location, password: 'a', cacheDir: directory });
+  const hanging = { ...restic, extraArgs: [`--cacert=${pipe}`] };
+  const repository = new Repository({
+    restic: hanging,
+    location,
+    password: 'a',
+    cacheDir: directory,
+  });
   volume.fill();
   const upload = { cluster: 'c', kind: 'copy', directory, names: ['data'], report() {} } as const;
   await assert.rejects(repository.upload(upload, t.signal), {
@@ -210,8 +212,7 @@ slowTest('offloaded binlogs are restored after later uploads and a prune', OPTIO
   const mustOffload = (): boolean => true;
   const uploader = new Uploader({ archive, repository, directory, uploadMs: 5000, mustOffload });
   for (const member of ['mysql-1', 'mysql-2']) {
-    copyFileSync(BINLOG, `${archive.nextPrefix(member)}binlog.000001`);
-    archive.look();
+    receiveBinlog(archive, member);
     await uploader.upload(t.signal);
   }
   await uploader.upload(t.signal);

@@ -2,17 +2,16 @@ import assert from 'node:assert/strict';
 import { readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { memberDirectory } from '../../../common/servers/mysql/files.ts';
 import { runCli } from '../../../drills/harness/cli.ts';
 import { SLOW, waitFor } from '../../../drills/harness/wait.ts';
 import { openDataDirectory } from '../../../platform/local/stack/data-directory.ts';
 import { pathsIn } from '../../../platform/local/stack/layout.ts';
 import { set, TestStack } from '../../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
-import { testPrograms } from '../../../testing/harness/servers.ts';
 import { NEEDS_MOUNT, SmallVolume } from '../../../testing/harness/small-volume.ts';
+import { queryRestored } from '../../../testing/releases/release.ts';
 import { slowTest } from '../../../testing/tiers.ts';
-import { startPrivateMysqld } from '../private-mysqld.ts';
+import { restorableNow } from '../testing/stack.ts';
 import { volumeOf } from './measure.ts';
 
 const MB = 1e6;
@@ -41,16 +40,7 @@ slowTest(
       for (const member of ['mysql-0', 'mysql-1', 'mysql-2'])
         await stack.query('FLUSH LOCAL BINARY LOGS', member);
     };
-    const untilOffloaded = async (): Promise<void> => {
-      const now = new Date().toISOString();
-      const isDone = async (): Promise<boolean> => {
-        await stack.query('DROP TABLE IF EXISTS shop.absent');
-        const { backup } = await stack.status();
-        const local = readdirSync(join(work, 'archive/binlogs'));
-        return (backup?.restorableUntil ?? '') > now && local.length === 1;
-      };
-      await waitFor('the binlogs to be offloaded', isDone, WAIT);
-    };
+    const isOffloaded = (): boolean => readdirSync(join(work, 'archive/binlogs')).length === 1;
     const freeBytes = async (): Promise<number> => (await volumeOf(work))?.freeBytes ?? 0;
 
     await t.test('keeps the binlogs while the repository is down, within the volume', async () => {
@@ -73,11 +63,10 @@ slowTest(
         using _full = volume.fill();
         stack.signal('backup', 'SIGKILL');
         renameSync(`${repository}-away`, repository);
-        const isFreed = async () => readdirSync(join(work, 'archive/binlogs')).length === 1;
-        await waitFor('the spool to be uploaded and freed', isFreed, WAIT);
+        await waitFor('the spool to be uploaded and freed', isOffloaded, WAIT);
       }
       volume.resize(WORK_BYTES);
-      await untilOffloaded();
+      await restorableNow(stack, isOffloaded);
       assert.equal((await stack.processNamed('backup')).restarts, restarts + 1);
       assert.deepEqual((await stack.status()).backup?.gaps, []);
       assert.match(await stack.output('events'), /binary logs \d+ MB/);
@@ -93,11 +82,7 @@ slowTest(
       const restore = ['restore', '--data', data, '--of', stack.dataDir, '--at', at];
       const { code, stderr } = await runCli(restore, stack.env);
       assert.equal(code, 0, stderr);
-      const { mysqld } = await testPrograms();
-      const directory = memberDirectory(pathsIn(data).process('mysql-0'));
-      const server = await startPrivateMysqld({ mysqld, directory, signal: t.signal });
-      const [row] = await server.query('SELECT COUNT(*) AS items FROM shop.item');
-      await server.kill();
+      const [row] = await queryRestored(data, 'SELECT COUNT(*) AS items FROM shop.item', t.signal);
       assert.equal(Number(row?.['items']), 7);
     });
   },

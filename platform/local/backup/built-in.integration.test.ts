@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { builtInPaths } from '../../../data/backup/built-in.ts';
 import { repositoryBytes } from '../../../data/backup/space/measure.ts';
+import { restorableNow } from '../../../data/backup/testing/stack.ts';
 import { DEFAULT_BACKUPS } from '../../../drills/harness/cli.ts';
 import { SLOW, waitFor } from '../../../drills/harness/wait.ts';
 import { set, TestStack } from '../../../testing/fixtures/stack.ts';
@@ -23,19 +24,11 @@ slowTest('the built-in repository', { timeout: 900_000 }, async (t) => {
   await stack.query('CREATE DATABASE shop');
   await stack.query(`CREATE TABLE shop.item (id SERIAL PRIMARY KEY, version INT, body BLOB)
     SELECT 0 AS version, RANDOM_BYTES(1000) AS body FROM mysql.time_zone_transition LIMIT 4000`);
-  const untilCurrent = (): Promise<unknown> => {
-    const now = new Date().toISOString();
-    const isCurrent = async (): Promise<boolean> => {
-      await stack.query('DROP TABLE IF EXISTS shop.absent');
-      return ((await stack.status()).backup?.restorableUntil ?? '') > now;
-    };
-    return waitFor('a current backup', isCurrent, { ...SLOW, everyMs: 1000 });
-  };
 
   await t.test('refuses data above its limit, and names the remedy', async () => {
     await assert.rejects(stack.output('backup'), /larger than the limit.*raise backup.builtInMiB/);
     await stack.output('reload', ...set(`backup.builtInMiB=${LIMIT_MIB}`));
-    await untilCurrent();
+    await restorableNow(stack);
   });
 
   await t.test('returns to its limit after twice as much is written', async () => {
@@ -43,7 +36,7 @@ slowTest('the built-in repository', { timeout: 900_000 }, async (t) => {
       await stack.query(UPDATE);
       for (const member of ['mysql-0', 'mysql-1', 'mysql-2'])
         await stack.query('FLUSH LOCAL BINARY LOGS', member);
-      await untilCurrent();
+      await restorableNow(stack);
     }
     const fits = async () => (await repositoryBytes(location)) <= LIMIT_MIB * 2 ** 20;
     await waitFor('the repository to fit', fits, { ...SLOW, everyMs: 1000 });
@@ -59,14 +52,14 @@ slowTest('the built-in repository', { timeout: 900_000 }, async (t) => {
     const repository = join(temporaryDirectory('holdfast-built-in-'), 'backups');
     const { stderr } = await stack.run('reload', ...set(`backup.repository=${repository}`));
     assert.match(stderr, /earlier backups stay in[^]*STORE THE BACKUP PASSWORD/);
-    await untilCurrent();
+    await restorableNow(stack);
     assert.notDeepEqual(await clusters(), builtIn);
     assert.deepEqual(await clusters({ BACKUP_REPOSITORY: '' }), builtIn);
     await stack.query(UPDATE);
 
     const back = await stack.run('reload', ...set('backup.repository='));
     assert.match(back.stderr, /gets no further backups/);
-    await untilCurrent();
+    await restorableNow(stack);
     assert.deepEqual(await clusters(), builtIn);
     assert.deepEqual((await stack.status()).backup?.gaps, []);
   });

@@ -3,22 +3,16 @@ import { hash } from 'node:crypto';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Repository } from '../../../data/backup/repository/repository.ts';
+import type { Repository } from '../../../data/backup/repository/repository.ts';
+import { repositoryIn } from '../../../data/backup/testing/repository.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
-import { findRestic } from '../programs/programs.ts';
 import { isUnannounced } from './restore-shards.ts';
 
-const restic = await findRestic();
 const directory = temporaryDirectory('holdfast-shards-');
 const REFUSED = /Nothing was restored, because shard 1 may have backups that cannot be read/;
 
-const open = (name: string, password = 'a'): Repository =>
-  new Repository({
-    restic,
-    password,
-    location: join(directory, name),
-    cacheDir: join(directory, 'cache'),
-  });
+const open = (name: string, password?: string): Repository =>
+  repositoryIn(directory, join(directory, name), password);
 
 function includes(repository: Repository, clusters: readonly string[] = []): Promise<boolean> {
   const repositories = { repository, password: '', ofShard: () => repository };
