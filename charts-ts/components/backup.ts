@@ -148,7 +148,7 @@ export function toolContainers(settings: Settings): V1Container[] {
     copying(
       'copy-node',
       'holdfast',
-      '/usr/local/bin/node package.json run.ts node_modules common data operator platform',
+      '/usr/local/bin/node package.json run.ts node_modules common data',
     ),
     copying('copy-restic', 'restic', '/usr/bin/restic /etc/ssl/certs/ca-certificates.crt'),
   ];

@@ -665,7 +665,7 @@ spec:
         - command:
             - sh
             - -c
-            - cp -RL /usr/local/bin/node package.json run.ts node_modules common data operator platform /tools
+            - cp -RL /usr/local/bin/node package.json run.ts node_modules common data /tools
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
           name: copy-node

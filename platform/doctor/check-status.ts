@@ -62,7 +62,7 @@ function judgeBackup({ backup }: StatusView): readonly Finding[] {
   if (backup === undefined) return [];
   const guide = 'See "Failures" in docs/guides/backup.md.';
   if (backup === null) return [error('backup', 'The backup process does not respond.', guide)];
-  if (backup.reachesMysql === false) return [error('backup', sentence(BACKUP_CUT_OFF), guide)];
+  if (!backup.reachesMysql) return [error('backup', sentence(BACKUP_CUT_OFF), guide)];
   if (backup.problem !== null) return [error('backup', sentence(backup.problem), guide)];
   return backup.provenAt === null
     ? [warning('backup', 'There is no verified full backup yet.', 'Run npx holdfast backup.')]

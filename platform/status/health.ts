@@ -39,7 +39,7 @@ export const backupWarningsOf = (backup: StatusView['backup']): readonly SpaceWa
 function backupProblem({ backup }: StatusView): string | undefined {
   if (backup === undefined) return undefined;
   if (backup === null) return 'backup does not respond';
-  if (backup.reachesMysql === false) return BACKUP_CUT_OFF;
+  if (!backup.reachesMysql) return BACKUP_CUT_OFF;
   return backup.problem === null ? undefined : `backup fails: ${backup.problem.replace(/\.$/, '')}`;
 }
 

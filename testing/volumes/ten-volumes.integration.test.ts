@@ -61,7 +61,7 @@ slowTest(
     rmSync(store);
     renameSync(`${store}-away`, store);
     await bed.assertComplete();
-    const { gaps = [] } = await restorableNow(bed);
+    const { gaps } = await restorableNow(bed);
     assert.equal(gaps.length, 1);
     assert.notEqual(gaps[0]?.to, null);
   },

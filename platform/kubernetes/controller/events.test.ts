@@ -7,6 +7,8 @@ const OPERATOR = { paused: false, primary: 'mysql-1', decision: { situation: 'he
 const NO_PRIMARY = { ...OPERATOR, primary: null, decision: { situation: 'no-primary' } };
 const BACKUP = {
   problem: null,
+  reachesMysql: true,
+  gaps: [],
   provenAt: '2027-01-01T10:01:00.000Z',
   copiedAt: '2027-01-01T10:00:00.000Z',
   restorableFrom: '2027-01-01T10:00:00.000Z',

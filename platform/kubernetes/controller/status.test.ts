@@ -84,7 +84,13 @@ const holding = (findings) =>
     .map(({ type }) => type);
 
 test('the conditions follow the spec, the operator and the backups', () => {
-  const backup = { problem: null, provenAt: '2027-01-02', copiedAt: '2027-01-01' };
+  const backup = {
+    problem: null,
+    reachesMysql: true,
+    gaps: [],
+    provenAt: '2027-01-02',
+    copiedAt: '2027-01-01',
+  };
   const noPrimary = { ...OPERATOR, primary: null, decision: { situation: 'no-primary' } };
   for (const [findings, expected] of [
     [{}, ['Ready', 'Available']],
