@@ -1,5 +1,5 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
-import { dirname, join, matchesGlob } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test, type TestContext, type TestOptions } from 'node:test';
 import { ROOT } from '../common/paths.ts';
 
@@ -35,6 +35,7 @@ const RELEASE_FILES: readonly string[] = [
   'testing/{bench,conformance}/**',
   'testing/{alerts,compatibility,migration,release-check,suites,upgrade,workloads}/**',
   'testing/partial/{matrix,network,split-brain}.*',
+  'testing/releases/migration.*',
   'testing/rewind/load.*',
   'testing/shards/operating.*',
 ];

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { startCli } from '../../drills/harness/cli.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
+import { grantsIn } from '../migration/fixtures/test-bed.ts';
 import { checkOut, openWorkspace, requiring, succeed } from '../releases/release.ts';
-import { grantsIn } from './fixtures/test-bed.ts';
 
 const COMMIT = 'a998e23a';
 const SOURCE = `CREATE DATABASE shop; USE shop; CREATE TABLE customer (id INT PRIMARY KEY);
