@@ -20,9 +20,6 @@ export const EPOCH_TABLE = `${OPERATOR_DATABASE}.epoch`;
 /** Scheduled events do not run while this table has a row, which a restore inserts. */
 export const EVENT_HOLD_TABLE = `${OPERATOR_DATABASE}.scheduled_events_held`;
 
-/** The location of the epoch table in release 0.1.0. See operator/mysql/epoch-row.ts. */
-export const OLD_EPOCH_TABLE = `${DATABASE}.epoch`;
-
 /** MySQL accounts, one for each purpose. Every member has all of them, with the same passwords. */
 export const USERS = {
   /** For the operator. Uses the admin port. */
@@ -71,7 +68,7 @@ export const LEASE_TABLE = `${OPERATOR_DATABASE}.gateway_leases`;
  * primary. The rest of the name is the gateway process's ID.
  */
 export const ALIVE_LOCK = 'holdfast.alive.';
-/** The same for a lock that a gateway holds while it has no sessions. 0.5.0 never takes it. */
+/** The same for a lock that a gateway holds while it has no sessions. */
 export const EMPTY_LOCK = 'holdfast.empty.';
 /**
  * The prefix of the user variable that marks a gateway's sessions. The rest of the name is the

@@ -33,9 +33,6 @@ export const EVENT_CODES = {
   PARTIAL_TRANSACTION_STUCK: warning('A partially received transaction still holds row locks.'),
   REPLICATION_STARTED: info('A member replicates from the primary.'),
   REPLICATION_START_FAILED: warning('A member could not start replicating from the new primary.'),
-  BACKLOG_RECEIVED: info(
-    'Up to 0.4.0: a lagging replica has received its backlog of transactions.',
-  ),
   SYNC_PROXY_BYPASSED: warning(
     'A replica cannot use its sync proxy, so it replicates more slowly.',
   ),

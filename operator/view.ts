@@ -27,9 +27,9 @@ export interface MemberView extends Partial<Warmth> {
   readonly applying?: Applying | null;
   /** The conditions that block a primary's writes or a replica's applier. */
   readonly blockers?: MemberDiagnosis['blockers'];
-  /** Null unless the member replicates. Operators up to 0.4.0 omit it. */
+  /** Null unless the member replicates. */
   readonly relayLogSync?: MemberDiagnosis['relayLogSync'];
-  /** The member's disk space. Operators up to 0.5.0 omit it. */
+  /** The member's disk space. */
   readonly volume?: MemberDiagnosis['volume'];
   /** The member has errant transactions, and has not been repaired yet. */
   readonly markedErrant?: boolean;
@@ -44,7 +44,7 @@ export interface MemberView extends Partial<Warmth> {
   readonly promised?: number;
   /** Whether the member counts toward the quorum. */
   readonly counts?: boolean;
-  /** The member's `mysql.durability` setting. Operators up to 0.3.0 omit it. */
+  /** The member's `mysql.durability` setting. */
   readonly durability?: Durability | null;
   readonly serverUuid?: string | null;
   /** The MySQL version as of the member's last response, such as `9.7.4`. */
@@ -75,18 +75,18 @@ export interface OperatorView {
   readonly members: readonly MemberView[];
   /**
    * An estimate of how long writes would pause if the primary crashed now; null if no failover is
-   * possible. Operators up to 0.3.0 omit this field.
+   * possible.
    */
   readonly expectedFailoverSeconds?: number | null;
-  /** The largest tables without a primary key. Operators up to 0.3.0 send none. */
+  /** The largest tables without a primary key. */
   readonly keylessTables?: readonly KeylessTable[];
-  /** The certificates and passwords that expire. Operators up to 0.5.0 omit it. */
+  /** The certificates and passwords that expire. */
   readonly expiries?: readonly ExpiryView[];
-  /** The comparison of the members' rows. Operators up to 0.6.0 omit it. */
+  /** The comparison of the members' rows. */
   readonly comparison?: ComparisonView;
   /** Set while a restore holds the scheduled events. */
   readonly eventsHeld?: true;
-  /** On Kubernetes, the pods that fail their self-test. Operators up to 0.4.0 omit it. */
+  /** On Kubernetes, the pods that fail their self-test. */
   readonly impairedPods?: readonly PodHealth[];
   readonly events: readonly EventView[];
 }
@@ -111,10 +111,7 @@ export interface DecisionView {
 export interface EventView extends EventDetails {
   /** The time of the event, in ISO 8601 format. */
   readonly at: string;
-  /**
-   * Identifies the kind of event. It is stable across releases, unlike the text. Processes older
-   * than 0.3.0 send none.
-   */
+  /** Identifies the kind of event. It is stable across releases, unlike the text. */
   readonly code?: string;
   readonly text: string;
   /** The MySQL member that the event is about. */

@@ -15,7 +15,6 @@ import {
 } from '../common/config/environment.ts';
 import { type Endpoint, parseEndpoints, MEMBERS_SETTING } from '../common/mysql/members.ts';
 import { ACCESS_SETTINGS } from './access/access.ts';
-import { TUNING_SETTINGS } from './compat.ts';
 
 /**
  * Parses `127.0.0.1:6379=10.0.0.5:7000,…`, which maps addresses from Sentinel to reachable ones.
@@ -39,7 +38,6 @@ const secret: Parse<string> = (value) => {
 };
 
 const SETTINGS = {
-  ...TUNING_SETTINGS,
   ...ACCESS_SETTINGS,
   name: textSetting('NAME', 'name of this process in logs', 'web-0'),
   host: textSetting('HOST', 'address to listen on', '127.0.0.1'),
@@ -105,6 +103,12 @@ const SETTINGS = {
     parse: integer({ min: 0, max: 10_000 }),
     fallback: 16,
     meaning: 'size of the in-process response cache in megabytes; 0 disables it',
+  },
+  readDeadlineMs: {
+    variable: 'READ_DEADLINE_MS',
+    parse: integer({ min: 1, max: 3_600_000 }),
+    fallback: 1500,
+    meaning: 'read timeout in milliseconds; keep it below the 2 s timeout of nginx',
   },
   logLevel: {
     variable: 'LOG_LEVEL',

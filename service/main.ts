@@ -11,7 +11,6 @@
  */
 import './v8-flags.ts';
 import { createServer } from 'node:http';
-import { environment } from '../common/config/environment.ts';
 import { readShards } from '../common/config/shard-access.ts';
 import { createLog } from '../common/log.ts';
 import { type ClientOptions, connect, systemClock } from '../common/mysql-client/index.ts';
@@ -20,7 +19,6 @@ import { createAccess } from './access/access.ts';
 import { Feed } from './cache/feed.ts';
 import { Pages } from './cache/pages.ts';
 import { createStore } from './cache/redis.ts';
-import { deprecationHint } from './compat.ts';
 import { WRONG_SETTINGS, orExit, readServiceConfig } from './config.ts';
 import { createApp, startupQuery } from './http/app.ts';
 import { withSelfTest } from './http/self-test.ts';
@@ -46,10 +44,12 @@ const POLL_MS = 200;
  * serve requests meanwhile.
  */
 const MIGRATIONS_MS = 30_000;
+/** The maximum size of each MySQL connection pool. */
+const POOL_SIZE = 40;
+/** The TTL of responses in Redis. */
+const CACHE_TTL_S = 3600;
 
 const config = orExit(readServiceConfig);
-const hint = deprecationHint(environment());
-if (hint !== '') process.stderr.write(`${hint}\n`);
 const log = createLog(config.name, config.logLevel);
 for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
   process.on(event, (error) => {
@@ -69,8 +69,8 @@ watchRedis(metrics.registry, () => store.isUsable());
 function open(cluster: ClientOptions, shard: number): Shard {
   const db = connect({
     ...cluster,
-    poolSize: config.poolSize,
-    shareConnections: (environment()['MYSQL_POOL_SIZE'] ?? '') === '',
+    poolSize: POOL_SIZE,
+    shareConnections: true,
     log,
     events: metrics.eventsOf(shard),
   });
@@ -78,7 +78,7 @@ function open(cluster: ClientOptions, shard: number): Shard {
   const replicas = acknowledgments(cluster.members.length);
   const tables = resourcesOn(shard, all).map(({ followed }) => followed);
   const feed = new Feed({ tables, topology, acknowledgments: replicas, clock, log });
-  return { db, feed, reader, store, ttlS: config.cacheTtlS, clock, metrics: metrics.cache };
+  return { db, feed, reader, store, ttlS: CACHE_TTL_S, clock, metrics: metrics.cache };
 }
 
 const shards = clusters.map(open) as [Shard, ...Shard[]];
@@ -120,7 +120,7 @@ const dependencies = {
   stopping: stopping.signal,
   log,
   metrics,
-  tuning: config,
+  readDeadlineMs: config.readDeadlineMs,
   access: createAccess(config, log),
   startupCheck: () => check,
 };

@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Counter, type Registry, collectDefaultMetrics } from 'prom-client';
-import { collectEventLoopUtilization } from './event-loop-metrics.ts';
 
 /** The sampling interval of the event loop delay. Its timer is much of an idle process's CPU use. */
 const SAMPLE_MS = 100;
@@ -12,7 +11,6 @@ const SAMPLE_MS = 100;
 export async function collectRuntimeMetrics(registry: Registry): Promise<void> {
   const { user, system } = process.cpuUsage();
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: SAMPLE_MS });
-  collectEventLoopUtilization(registry);
   // prom-client counts CPU time only from now on.
   for (const [name, microseconds] of [
     ['process_cpu_user_seconds_total', user],

@@ -1,4 +1,4 @@
-/* The layout of binary log events. The simulation also loads this module in a browser. */
+/* The layout of binary log events. */
 
 /** The sizes in bytes of the file's magic number, an event header and an event checksum. */
 export const MAGIC = 4;

@@ -1,3 +1,4 @@
+import { constants, zstdDecompressSync } from 'node:zlib';
 import { HEADER } from './format.ts';
 
 /*
@@ -40,7 +41,5 @@ export function firstBlockOf(event: Uint8Array): FirstBlock {
  * @throws Error if the block is corrupt
  */
 export function decompress(event: Uint8Array, { from, to }: FirstBlock): Uint8Array {
-  // zlib is not imported statically, because the simulation loads this module in a browser.
-  const { zstdDecompressSync, constants } = process.getBuiltinModule('node:zlib');
   return zstdDecompressSync(event.subarray(from, to), { finishFlush: constants.ZSTD_e_flush });
 }

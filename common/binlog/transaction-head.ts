@@ -3,10 +3,7 @@ import { decodeGtidEvent, gtidOf, hasGtid } from './gtid-event.ts';
 import { decompress, firstBlockOf } from './payload-start.ts';
 import { hasXid, splitQuery } from './query-event.ts';
 
-/*
- * Decodes the first bytes of a transaction in a binary log. The simulation also runs this module in
- * a browser, so neither it nor its imports may load a module of Node.js.
- */
+/* Decodes the first bytes of a transaction in a binary log. */
 
 export interface TransactionHead {
   /** The file offset of the transaction's GTID event. */

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { memoize } from '../async/memoize.ts';
 import { BlockSet } from './blocks.ts';
 import {
@@ -63,11 +64,7 @@ export function abbreviateGtidSet(set: GtidSet): string {
 export function identifyGtidSet(set: GtidSet): string {
   const text = formatGtidSet(set);
   if (text.length <= SHOWN) return text;
-  // FNV-1a, since the simulation also runs this module in a browser, without node:crypto.
-  let hash = 0x81_1c_9d_c5;
-  for (let at = 0; at < text.length; at += 1)
-    hash = Math.imul(hash ^ text.charCodeAt(at), 0x1_00_01_93);
-  return `${count(set)}-${(hash >>> 0).toString(16)}`;
+  return `${count(set)}-${hash('sha256', text).slice(0, 8)}`;
 }
 
 /** Returns the transactions that are in any of the sets. */

@@ -29,12 +29,3 @@ test('obeys only signed verdicts, and returns to service when they stop', async 
   t.mock.timers.tick(WITHDRAWAL_MS);
   assert.equal(routes.isWithdrawn, false);
 });
-
-test('a process of an earlier release passes, whether or not its API needs a token', async (t) => {
-  const statuses = [404, 401];
-  const server = createServer((_, response) => response.writeHead(statuses.pop() ?? 500).end('{}'));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => server.close());
-  const endpoint = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
-  while (statuses.length > 0) assert.equal((await requestSelfTest(endpoint)).canServe, true);
-});

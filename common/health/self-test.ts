@@ -79,14 +79,12 @@ export async function timedGet(
 }
 
 /**
- * Runs the self-test of Koa or the gateway. Releases up to 0.4.0 have none, and always pass.
+ * Runs the self-test of Koa or the gateway.
  * @param signed the result of {@link signedVerdict}, if there is a verdict to deliver
  * @throws Error if the process does not respond in time
  */
 export async function requestSelfTest(target: Target, signed?: string): Promise<SelfTest> {
   const headers = signed === undefined ? {} : { [VERDICT_HEADER]: signed };
-  const { status, body, ms } = await timedGet({ ...target, path: SELF_TEST_PATH, headers });
-  // They respond with 404, or with 401 if the API needs a token.
-  if (status >= 400 && status < 500) return { canServe: true, ms };
+  const { body, ms } = await timedGet({ ...target, path: SELF_TEST_PATH, headers });
   return { ...(JSON.parse(body) as SelfReport), ms };
 }

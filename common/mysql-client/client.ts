@@ -28,7 +28,7 @@ import {
   type Returning,
   type Written,
   claim,
-  confirmingCommit,
+  CONFIRMING_COMMIT,
   purgeKeys,
   toJsonObject,
 } from './writes/once.ts';
@@ -171,7 +171,7 @@ export class Client {
     this.reader = new Reader(topology, systemClock, log);
     this.#options = options;
     this.#log = log;
-    this.#epochLeases = new EpochLeases(topology, targets, confirmingCommit);
+    this.#epochLeases = new EpochLeases(topology, targets, CONFIRMING_COMMIT);
     this.#writer = new Writer({ topology, log, events });
     this.#inserts = new Inserts(this.#writer);
     const { keepKeysHours: keepHours = 24 } = options;

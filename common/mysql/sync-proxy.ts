@@ -42,7 +42,7 @@ export const SYNC_PROXIES_SETTING = {
 
 /**
  * A request that a sync proxy leaves pending until its mysqld begins to exit, and the body of the
- * response. A proxy of 0.5.0 responds to every path with its status.
+ * response.
  */
 export const MYSQLD_EXIT = { path: '/mysqld-exit', body: 'exiting\n' } as const;
 

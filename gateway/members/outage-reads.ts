@@ -127,7 +127,7 @@ export class StandIns {
     // erases the replica's last heartbeat time, so a later poll can overestimate the staleness.
     const earlier = this.#known.get(pool.member.name)?.at ?? -Infinity;
     this.#known.set(pool.member.name, {
-      standIn: { epoch, serverUuid, epochTable: EPOCH_TABLE, pool, writes: NO_WRITES },
+      standIn: { epoch, serverUuid, pool, writes: NO_WRITES },
       at: Math.max(earlier, seenCurrentAt, ageMs >= 0 ? queriedAt - ageMs : -Infinity),
     });
   }

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemberPool } from '../../common/mysql-client/connections/connections.ts';
 import type { Log } from '../../common/mysql-client/log.ts';
 import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
-import { OPERATOR_DATABASE, USERS } from '../../common/names.ts';
+import { EPOCH_TABLE, OPERATOR_DATABASE, USERS } from '../../common/names.ts';
 import { CREATE_BARRIER_TABLE } from './barrier.ts';
 import { GRANTS_TO_GATEWAY, ROUTINES } from './index.ts';
 import { CREATE_LEASE_TABLE } from './leases.ts';
@@ -77,8 +77,8 @@ async function createMissing({ writes }: Primary): Promise<void> {
  * Whether the member is still the writable primary. If it is not, the procedures must be installed
  * again: a primary that is being demoted can report success for a commit that never replicated.
  */
-async function isStillPrimary({ writes, epoch, epochTable }: Primary): Promise<boolean> {
-  const sql = `SELECT 1 FROM ${epochTable} WHERE epoch = ? AND NOT @@read_only AND NOT @@offline_mode`;
+async function isStillPrimary({ writes, epoch }: Primary): Promise<boolean> {
+  const sql = `SELECT 1 FROM ${EPOCH_TABLE} WHERE epoch = ? AND NOT @@read_only AND NOT @@offline_mode`;
   return (await writes.run(sql, [epoch], LIMITS)).sets[0]?.length === 1;
 }
 

@@ -40,7 +40,7 @@ async function pollMember(context: Context, member: MemberObservation): Promise<
   const { name } = member;
   const control = controlOf(context, name);
   const lock = context.locks.of(name);
-  if (lock.occupied) throw new NotLeadingError(`${name} is being re-seeded`);
+  if (lock.isCloning) throw new NotLeadingError(`${name} is being re-seeded`);
   await lock.take();
   return {
     ...member,

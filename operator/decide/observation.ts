@@ -111,7 +111,7 @@ export interface MemberStatus {
   readonly disk: { readonly binlogBytes: number; readonly syncs: number };
   /** No commit has finished since mysqld began to wait for free space. */
   readonly isDiskFull?: boolean;
-  /** `rpl_semi_sync_replica_enabled`. An operator of 0.4.0 or older may have left it off. */
+  /** `rpl_semi_sync_replica_enabled`. An administrator may have turned it off. */
   readonly acknowledges: boolean;
   /** `sync_relay_log`: mysqld syncs the relay log after this many events, or never if it is 0. */
   readonly syncPeriod: number;
@@ -128,7 +128,7 @@ export interface MemberStatus {
   readonly receiver: Receiver;
   readonly applier: Applier;
   readonly row: EpochRow | undefined;
-  /** The epoch row is still in the table that version 0.1.0 used (`mysql/epoch-row.ts`). */
+  /** The epoch row has yet to be moved: see `common/upgrades/epoch-table.ts`. */
   readonly hasOldTable: boolean;
   readonly promise: EpochPromise | undefined;
   /** The member is marked for a re-seed. Its data may be incomplete, and is not a valid copy. */

@@ -12,14 +12,18 @@ const report = (continued: number, pending: number, uptimeMs = 1e9): object => (
 });
 
 test('follows idle sessions, and names the gateways whose counts are missing', async (t) => {
-  // Each gateway's successive responses: a report, an HTTP status, or 0 to drop the connection.
-  const responses = [[report(1, 5), report(6, 0)], [404], [report(10, 1), 0, report(0, 0, 0)]];
+  // Each gateway's successive responses: a report, or 0 to drop the connection.
+  const responses = [
+    [report(1, 5), report(6, 0)],
+    [report(0, 0, 0)],
+    [report(10, 1), 0, report(0, 0, 0)],
+  ];
   const gateways = await Promise.all(
     responses.map(async (own, index) => {
       const server = createServer((_, response) => {
         const next = own.shift() ?? 0;
         if (next === 0) response.destroy();
-        else response.writeHead(next === 404 ? 404 : 200).end(JSON.stringify(next));
+        else response.end(JSON.stringify(next));
       });
       await once(server.listen(0, '127.0.0.1'), 'listening');
       t.after(() => server.close());
@@ -32,11 +36,11 @@ test('follows idle sessions, and names the gateways whose counts are missing', a
   const all = await Array.fromAsync(
     countSessions(entry as HistoryEntry, { shard: 1, list }, t.signal),
   );
-  const old = 'gateway-1 runs an older release';
+  const restarted = 'gateway-1 has restarted';
   const same = { aborted: 2, closed: 4 };
   assert.deepEqual(all, [
-    { ...same, continued: 11, pending: 6, incomplete: [old] },
-    { ...same, continued: 16, pending: 1, incomplete: [old, 'gateway-2 did not respond'] },
-    { ...same, continued: 16, pending: 1, incomplete: [old, 'gateway-2 has restarted'] },
+    { ...same, continued: 11, pending: 6, incomplete: [restarted] },
+    { ...same, continued: 16, pending: 1, incomplete: [restarted, 'gateway-2 did not respond'] },
+    { ...same, continued: 16, pending: 1, incomplete: [restarted, 'gateway-2 has restarted'] },
   ]);
 });

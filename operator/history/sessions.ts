@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HistoryEntry, SessionCounts } from '../../common/history/entry.ts';
 import { FAILOVERS_PATH, type GatewayReport } from '../../common/history/gateway-report.ts';
-import { fetchJsonFrom, StatusError } from '../../common/system/http.ts';
+import { fetchJsonFrom } from '../../common/system/http.ts';
 
 /** The pause before each count doubles from the first to the longest, ms. */
 const PAUSE_MS = { first: 250, longest: 5000 } as const;
@@ -60,9 +60,8 @@ async function query(
   try {
     const report = await fetchJsonFrom({ host, port }, FAILOVERS_PATH, TIMEOUT_MS);
     return shareIn(report as GatewayReport, shard, entry);
-  } catch (error) {
-    const isOld = error instanceof StatusError && error.status === 404;
-    return isOld ? missing('runs an older release', true) : undefined;
+  } catch {
+    return undefined;
   }
 }
 

@@ -34,11 +34,6 @@ export const APPLIER_THREADS_STATEMENT = `${threadsOf(
 const WAIT_MS = 5000;
 const POLL_MS = 20;
 const ER_NO_SUCH_THREAD = 1094;
-/**
- * On a member that was started by holdfast 0.1.0, KILL of the applier fails with this error. The
- * operator then skips the kill.
- */
-const ER_KILL_DENIED = 1095;
 
 /**
  * Kills an applier that is in the middle of a transaction. STOP REPLICA and a shutdown would wait a
@@ -52,7 +47,6 @@ export async function killBusyApplier(control: MemberControl, clock: Clock): Pro
     try {
       await control.run(`KILL ${Number(id)}`);
     } catch (error) {
-      if (errnoOf(error) === ER_KILL_DENIED) return;
       if (errnoOf(error) !== ER_NO_SUCH_THREAD) throw error;
     }
   }

@@ -1,10 +1,5 @@
-import {
-  DATABASE,
-  EPOCH_TABLE,
-  OLD_EPOCH_TABLE,
-  OPERATOR_DATABASE,
-  USERS,
-} from '../../common/names.ts';
+import { DATABASE, EPOCH_TABLE, OPERATOR_DATABASE } from '../../common/names.ts';
+import { MOVE_EPOCH_ROW } from '../../common/upgrades/epoch-table.ts';
 import type { EpochRow } from '../decide/observation.ts';
 import { errnoOf, type Row, type AdminSession } from './session.ts';
 
@@ -24,7 +19,7 @@ const CREATE_TABLE = `CREATE TABLE IF NOT EXISTS ${EPOCH_TABLE} (
  * Upserts the epoch row, but never lowers the epoch: the statement may arrive late from an operator
  * that was frozen.
  */
-const writeRow = (table: string): string => `INSERT INTO ${table}
+const WRITE_ROW = `INSERT INTO ${EPOCH_TABLE}
   (id, epoch, member, server_uuid, promoted_at)
   VALUES (1, ?, ?, @@global.server_uuid, NOW(6)) AS new
   ON DUPLICATE KEY UPDATE
@@ -47,51 +42,10 @@ export async function createEpochTable(run: Run): Promise<void> {
   await run(CREATE_TABLE, CREATE_MS);
 }
 
-/*
- * Version 0.1.0 kept the epoch row in the service's database, where the service could write it.
- * These statements move the row to the operator's database during a promotion. A rolling update can
- * combine old and new operators, services and members in any way. That is safe, because each member
- * always has exactly one epoch row, which all versions read and write.
- *
- * The move is one atomic RENAME. Before the RENAME, the new table is empty, so new readers fall
- * back to the old table. Afterward, the old name is a view of the new table, for old readers.
- *
- * The view runs with the invoker's privileges. So the service cannot write the row under either
- * name, while an old operator can write it under both. The grants are replicated before the move,
- * so they also reach members that were started by 0.1.0.
- *
- * No client is connected during the move, because the member is being promoted. The replica's
- * acknowledgment of the new epoch row also covers the move. If the promotion fails, another member
- * still has the old table, and the next promotion starts over. Transactions that only the failed
- * member has are errant, as usual.
- *
- * If 0.1.0 started the promoted member, the operator lacks the privileges for the move, and the row
- * stays until the next promotion. This code and the view can be removed once upgrades from 0.1.0
- * are no longer supported.
- */
-const NEXT_VIEW = `${DATABASE}.epoch_next`;
-const EMPTY_TABLE = `${OPERATOR_DATABASE}.epoch_empty`;
-const MOVE: readonly string[] = [
-  `GRANT ALL ON ${OPERATOR_DATABASE}.* TO '${USERS.operator}'@'%' WITH GRANT OPTION`,
-  `GRANT SELECT ON ${OPERATOR_DATABASE}.* TO '${USERS.service}'@'%', '${USERS.migration}'@'%'`,
-  `CREATE DATABASE IF NOT EXISTS ${OPERATOR_DATABASE}`,
-  CREATE_TABLE,
-  `CREATE OR REPLACE SQL SECURITY INVOKER VIEW ${NEXT_VIEW} AS SELECT * FROM ${EPOCH_TABLE}`,
-  `DROP TABLE IF EXISTS ${EMPTY_TABLE}`,
-  `RENAME TABLE ${EPOCH_TABLE} TO ${EMPTY_TABLE}, ${OLD_EPOCH_TABLE} TO ${EPOCH_TABLE},
-    ${NEXT_VIEW} TO ${OLD_EPOCH_TABLE}`,
-  `DROP TABLE ${EMPTY_TABLE}`,
-];
-
-const ER_DBACCESS_DENIED = 1044;
-
-/** Moves the epoch row of version 0.1.0 into the operator's database, if privileges allow. */
+/** Creates the epoch table from the one in the service's schema. */
 export async function moveEpochRow(run: Run): Promise<void> {
-  try {
-    for (const statement of MOVE) await run(statement, CREATE_MS);
-  } catch (error) {
-    if (errnoOf(error) !== ER_DBACCESS_DENIED) throw error;
-  }
+  await createEpochTable(run);
+  for (const statement of MOVE_EPOCH_ROW) await run(statement, CREATE_MS);
 }
 
 /** MySQL's errors for an unknown database or table, and for denied access to either. */
@@ -99,13 +53,6 @@ const MISSING = new Set([1044, 1049, 1142, 1146]);
 
 /** Whether an error means that the queried epoch table is missing or inaccessible. */
 export const isElsewhere = (error: unknown): boolean => MISSING.has(errnoOf(error) ?? 0);
-
-/** Runs a task on the epoch table, falling back to the table of version 0.1.0. */
-const inItsPlace = <T>(task: (table: string) => Promise<T>): Promise<T> =>
-  task(EPOCH_TABLE).catch((error: unknown) => {
-    if (isElsewhere(error)) return task(OLD_EPOCH_TABLE);
-    throw error;
-  });
 
 /**
  * Commits a no-op transaction and waits for a replica's acknowledgment, which proves that the
@@ -129,11 +76,8 @@ export async function writeEpochRow(
   { member, epoch }: Pick<EpochRow, 'member' | 'epoch'>,
   deadlineMs = ACKNOWLEDGED_MS,
 ): Promise<void> {
-  const table = await inItsPlace(async (place) => {
-    await session.query(writeRow(place), deadlineMs, [epoch, member]);
-    return place;
-  });
-  const check = `SELECT epoch, server_uuid = @@global.server_uuid AS own FROM ${table}`;
+  await session.query(WRITE_ROW, deadlineMs, [epoch, member]);
+  const check = `SELECT epoch, server_uuid = @@global.server_uuid AS own FROM ${EPOCH_TABLE}`;
   const [row] = await session.query(check, CHECK_MS);
   if (Number(row?.['epoch']) === epoch && row?.['own'] === 1) return;
   const found = String(row?.['epoch']);

@@ -35,14 +35,6 @@ export const KILL_STATEMENT = `SET GLOBAL innodb_buffer_pool_load_abort = ON,
   GLOBAL innodb_buffer_pool_dump_now = ON`;
 export const AFTER_KILL_STATEMENT = 'SET GLOBAL innodb_buffer_pool_filename = DEFAULT';
 
-/** Decodes hex without Buffer, since the simulation also runs in a browser. */
-function bytesOf(hex: string): Uint8Array {
-  const digit = (at: number): number => (hex.charCodeAt(at) & 15) + (hex.charCodeAt(at) >> 6) * 9;
-  const bytes = new Uint8Array(hex.length >> 1);
-  for (let at = 0; at < bytes.length; at += 1) bytes[at] = digit(at * 2) * 16 + digit(at * 2 + 1);
-  return bytes;
-}
-
 /**
  * Parses the request in which a crashed member sends the end of its binary log.
  * @param text `ID MEMBER UUID SIZE MOST OFFSET:HEX,OFFSET:HEX,…`, where SIZE is the file size, MOST
@@ -52,7 +44,7 @@ export function parseRequest(text: string): RewindRequest {
   const [id = '', member = '', serverUuid = '', size, most, list = ''] = text.split(' ');
   const matches = [...list.matchAll(/(\d+):([\da-f]*),/g)];
   const transactions = matches.flatMap(
-    ([, offset, hex = '']) => decodeHead(Number(offset), bytesOf(hex)) ?? [],
+    ([, offset, hex = '']) => decodeHead(Number(offset), Buffer.from(hex, 'hex')) ?? [],
   );
   const isWhole = matches.length < Number(most);
   return { id, member, serverUuid, size: Number(size), transactions, isWhole };
@@ -68,7 +60,6 @@ function wordFor(order: RewindOrder): string {
   if (order.kind === 'read')
     return order.transactions.map(({ offset, headBytes }) => `${offset}+${headBytes}`).join(',');
   if (order.kind !== 'cut') return order.kind;
-  // The offset comes last, because the script of release 0.5.0 reads only the last word.
   return order.isUuidReusable === true ? `reusable ${order.offset}` : String(order.offset);
 }
 

@@ -1,7 +1,7 @@
 import type { AdminSession } from '../mysql/session.ts';
 import type { Clock, SyncProxyAccess } from '../ports.ts';
 
-/** The delay before a failed request is repeated, as when the sync proxy is down or too old, ms. */
+/** The delay before a failed request is repeated, as when the sync proxy is down, ms. */
 const RETRY_MS = 5000;
 
 /**

@@ -39,20 +39,13 @@ export const makeTable = (primary: TestMember): Promise<void> =>
   primary.run(`CREATE TABLE IF NOT EXISTS ${TABLE}
     (id BIGINT AUTO_INCREMENT PRIMARY KEY, value VARCHAR(64) NOT NULL)`);
 
-/**
- * Starts writers that each discover the primary themselves, as the service does.
- * @param epochTable the table from which they read the epoch row
- */
-export function startLoad(
-  { members, over }: TestCluster,
-  writers = 4,
-  epochTable: string = EPOCH_TABLE,
-): Load {
+/** Starts writers that each discover the primary themselves, as the service does. */
+export function startLoad({ members, over }: TestCluster, writers = 4): Load {
   const clients = new Clients<string>();
   const { acknowledged } = clients;
   over.addEventListener('abort', () => void clients.stop());
   const connect = async (): Promise<Connection> => {
-    const connection = await findPrimary(members, epochTable);
+    const connection = await findPrimary(members);
     if (connection !== undefined) return connection;
     await sleep(POLL_MS);
     throw new Error('No member is the primary');
@@ -95,12 +88,9 @@ export async function clientOf({ host, port }: TestMember): Promise<SqlSession> 
   });
 }
 
-async function findPrimary(
-  members: readonly TestMember[],
-  epochTable: string,
-): Promise<Connection | undefined> {
+async function findPrimary(members: readonly TestMember[]): Promise<Connection | undefined> {
   const found = await Promise.all(
-    members.map((member) => askPrimary(member, epochTable).catch(() => undefined)),
+    members.map((member) => askPrimary(member).catch(() => undefined)),
   );
   const [best, ...rest] = found
     .filter((one) => one !== undefined)
@@ -114,10 +104,10 @@ interface Primary {
   readonly connection: Connection;
 }
 
-async function askPrimary(member: TestMember, epochTable: string): Promise<Primary | undefined> {
+async function askPrimary(member: TestMember): Promise<Primary | undefined> {
   const connection = await clientOf(member);
   try {
-    const [rows] = await connection.query<RowDataPacket[]>(`SELECT epoch FROM ${epochTable}
+    const [rows] = await connection.query<RowDataPacket[]>(`SELECT epoch FROM ${EPOCH_TABLE}
       WHERE server_uuid = @@global.server_uuid
         AND NOT @@global.read_only AND NOT @@global.offline_mode`);
     const epoch = (rows[0] as { readonly epoch?: number } | undefined)?.epoch ?? 0;

@@ -74,7 +74,7 @@ test('with `auth: writes`, reads need no token, and deleting the token file revo
   assert.equal((await write(builtInToken('secret'))).status, 200);
 });
 
-test('a request without a token stores its idempotency key without a client name, for compatibility with earlier releases', async (t) => {
+test('a request without a token stores its idempotency key without a client name', async (t) => {
   const send = await serve(t, {});
   assert.equal((await send('POST')).body, '["client","POST","/api/property","42"]');
 });

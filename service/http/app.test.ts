@@ -6,7 +6,6 @@ import { createLog } from '../../common/log.ts';
 import { type Client, Unavailable } from '../../common/mysql-client/index.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import type { PageCache, PageRead } from '../cache/pages.ts';
-import { DEFAULT_TUNING } from '../compat.ts';
 import { createMetrics } from '../metrics.ts';
 import { routes } from '../property/routes.ts';
 import { rowKey } from '../property/sql.ts';
@@ -47,7 +46,7 @@ async function serve(t: TestContext, cache: Partial<PageCache>) {
     stopping: new AbortController().signal,
     log: createLog('test', 'silent'),
     metrics: createMetrics(),
-    tuning: DEFAULT_TUNING,
+    readDeadlineMs: 1500,
   });
   const url = await listen(t, app);
   return { url, get: (headers = {}, path = LIST) => ask(url, path, { headers }) };

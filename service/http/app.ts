@@ -9,7 +9,6 @@ import { quoted } from '../../common/sql/quote.ts';
 import { type Access, OPEN_ACCESS } from '../access/access.ts';
 import type { MustShow } from '../cache/feed.ts';
 import type { PageCache, PageRead } from '../cache/pages.ts';
-import type { Tuning } from '../compat.ts';
 import type { ServiceMetrics } from '../metrics.ts';
 import { openApiDocument } from '../resource/openapi.ts';
 import { Cursors } from '../resource/parameters.ts';
@@ -51,7 +50,7 @@ export interface AppDependencies {
   readonly stopping: AbortSignal;
   readonly log: Logger;
   readonly metrics: ServiceMetrics;
-  readonly tuning: Tuning;
+  readonly readDeadlineMs: number;
   /** Access control. Default: all requests are allowed. */
   readonly access?: Access;
   /**
@@ -95,7 +94,7 @@ declare module 'koa' {
 
 /** Builds the request pipeline. Its middleware is defined below, in order. */
 export function createApp(dependencies: AppDependencies): RequestListener {
-  const { resources, cache, memorySize, secret, stopping, log, tuning } = dependencies;
+  const { resources, cache, memorySize, secret, stopping, log, readDeadlineMs } = dependencies;
   const { access = OPEN_ACCESS, cookie = new SeenCookie(secret) } = dependencies;
   const app = new Koa();
   // `withErrors` handles and logs errors, so disable Koa's own error output.
@@ -111,7 +110,7 @@ export function createApp(dependencies: AppDependencies): RequestListener {
   const router = new Router({ strict: true, sensitive: true });
   const write = createWrite({ ...dependencies, cookie });
   const api = {
-    read: createRead(cache, tuning.readDeadlineMs),
+    read: createRead(cache, readDeadlineMs),
     write,
     cursors: new Cursors(secret),
   };
@@ -129,8 +128,11 @@ export function createApp(dependencies: AppDependencies): RequestListener {
   return (request, response) => void handle(request, response);
 }
 
+/** A request that takes this long is logged. */
+const SLOW_MS = 500;
+
 /** Assigns the request ID, and records the outcome in the metrics and the log. */
-function logged({ stopping, log, metrics, tuning }: AppDependencies): Middleware {
+function logged({ stopping, log, metrics }: AppDependencies): Middleware {
   return async (ctx, next) => {
     const startedAt = performance.now();
     const requestId = requestIdOf(ctx.headers);
@@ -144,7 +146,7 @@ function logged({ stopping, log, metrics, tuning }: AppDependencies): Middleware
     const { method, path, status, state } = ctx;
     const route = ctx._matchedRoute ?? state.keptRoute ?? 'none';
     metrics.answered(ms / 1000, { method, route, status });
-    const isSlow = ms >= tuning.slowMs;
+    const isSlow = ms >= SLOW_MS;
     if (!isSlow && !log.isLevelEnabled('debug')) return;
     const line = { requestId, method, path, route, status, ms: Math.round(ms * 10) / 10 };
     // The client does not see the 503 of a request that nginx sends again.
@@ -224,10 +226,10 @@ export const startupQuery = ({ columns, name }: Resource): string =>
 /** Adds `/startupz`, which succeeds once every table has been read. It needs no token. */
 function addStartupRoute(
   router: Router,
-  { db, resources, tuning, startupProbe }: AppDependencies,
+  { db, resources, readDeadlineMs, startupProbe }: AppDependencies,
 ): void {
   const readAll = (): Promise<unknown> => {
-    const signal = AbortSignal.timeout(tuning.readDeadlineMs);
+    const signal = AbortSignal.timeout(readDeadlineMs);
     const reads = resources.map(({ resource }) => db.read(startupQuery(resource), [], { signal }));
     return Promise.all(reads).catch((cause: unknown) => {
       throw notNow('This process has not read from the database yet', cause);

@@ -57,12 +57,11 @@ const QUOTED = /^"((?:[^"\\]|\\["\\])*)"$/;
  * this process. The key also contains the kind of ID, the method and the path, so that no client
  * can pass off one request as another.
  *
- * An authenticated client's key also contains the client's name. An anonymous client's key has the
- * same format as in earlier releases.
+ * An authenticated client's key also contains the client's name. The keys are stored, so their
+ * format must not change.
  *
- * A quoted header value yields two keys. `alias` omits the quotes, so that it matches the same
- * value sent unquoted. `once` keeps the quotes, as releases up to 0.2.0 do, so that those releases
- * recognize a retry during a rolling update.
+ * A quoted header value yields two keys. `once` keeps the quotes. `alias` omits them, so that it
+ * matches the same value sent unquoted.
  * @throws Problem 400 for a malformed Idempotency-Key
  */
 export function requestKeys({ method, path, headers, state }: Context): {

@@ -3,7 +3,6 @@ import { once, EventEmitter } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import Koa from 'koa';
 import type { Client } from '../../common/mysql-client/index.ts';
-import { DEFAULT_TUNING } from '../compat.ts';
 import { type ApiResponse, ask, listen } from '../testing/http.ts';
 import { sendError } from './errors.ts';
 import { SeenCookie } from './headers.ts';
@@ -28,12 +27,7 @@ async function serve(
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const writes = new EventEmitter();
   const cookie = new SeenCookie('a secret for tests only');
-  const write = createWrite({
-    tuning: DEFAULT_TUNING,
-    db: undefined as unknown as Client,
-    cookie,
-    stopping,
-  });
+  const write = createWrite({ db: undefined as unknown as Client, cookie, stopping });
   const app = new Koa();
   app.use((ctx, next) => {
     ctx.state.receivedAt = performance.now();

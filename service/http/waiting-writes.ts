@@ -8,7 +8,6 @@ import {
   unlessAborted,
 } from '../../common/mysql-client/index.ts';
 import { HTTP } from '../../common/names.ts';
-import type { Tuning } from '../compat.ts';
 import { isAbandoned } from './abandoned.ts';
 import { Problem, notNow } from './errors.ts';
 import { type SeenCookie, readNginx, requestKeys } from './headers.ts';
@@ -20,6 +19,10 @@ import { type SeenCookie, readNginx, requestKeys } from './headers.ts';
  * deadline, Koa keeps the request instead.
  */
 const LAST_MS = 1500;
+/** The interval between those requests. */
+const AGAIN_MS = 1000;
+/** The timeout of a write, including the time spent in nginx. */
+const DEADLINE_MS = 10_000;
 
 /** Options for the MySQL client: the request's idempotency keys and its limits. */
 export interface WriteLimits {
@@ -49,30 +52,27 @@ export interface WriteParts {
   readonly cookie: Pick<SeenCookie, 'write'>;
   /** Aborted when this process stops. */
   readonly stopping: AbortSignal;
-  readonly tuning: Pick<Tuning, 'writeDeadlineMs' | 'writeAgainMs'>;
   readonly startupCheck?: () => Promise<unknown> | undefined;
 }
 
 export const createWrite =
-  ({ db, cookie, stopping, tuning, startupCheck }: WriteParts): Write =>
+  ({ db, cookie, stopping, startupCheck }: WriteParts): Write =>
   async (ctx, work) => {
-    const { writeDeadlineMs, writeAgainMs } = tuning;
     const keys = requestKeys(ctx);
     const nginx = readNginx(ctx.headers);
-    const deadline = ctx.state.receivedAt + writeDeadlineMs - (nginx?.waitedMs ?? 0);
+    const deadline = ctx.state.receivedAt + DEADLINE_MS - (nginx?.waitedMs ?? 0);
     const isGone = await isAbandoned(ctx.req.socket);
     const leftMs = deadline - performance.now();
     // An earlier attempt may have been applied, so the outcome is unknown even in this case.
     if (isGone || leftMs <= 0) throw notNow(UNKNOWN, undefined, 'WRITE_UNCONFIRMED');
-    const isRetry = (nginx?.waitedMs ?? 0) > writeAgainMs / 2 && writeAgainMs > 0;
-    const goesBack =
-      nginx !== undefined && writeAgainMs > 0 && leftMs > Math.max(LAST_MS, writeAgainMs);
+    const isRetry = (nginx?.waitedMs ?? 0) > AGAIN_MS / 2;
+    const goesBack = nginx !== undefined && leftMs > LAST_MS;
     // When this process begins to shut down, abort the writes that are waiting for a primary, so
     // that nginx retries them on another process. Do not abort writes that arrive later, because
     // nginx might then resend them to this process in a loop.
     const stop = nginx !== undefined && !stopping.aborted ? stopping : undefined;
     const timeoutError = (): Error => new Error('No primary confirmed the write in time');
-    using turn = new Deadline(goesBack ? writeAgainMs : leftMs, timeoutError, stop);
+    using turn = new Deadline(goesBack ? AGAIN_MS : leftMs, timeoutError, stop);
     const { signal } = turn;
     try {
       const check = startupCheck?.();

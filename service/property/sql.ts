@@ -1,12 +1,12 @@
 import { hash } from 'node:crypto';
 import type { Client, Row, Written } from '../../common/mysql-client/index.ts';
 import { quoted } from '../../common/sql/quote.ts';
+import { withEitherFingerprint } from '../../common/upgrades/request-fingerprint.ts';
 import { END, type Extent, type Place, START } from '../cache/changes.ts';
 import type { Fill, Select } from '../cache/pages.ts';
 import { type Preconditions, quoteEtag } from '../http/headers.ts';
 import type { WriteLimits } from '../http/waiting-writes.ts';
 import type { Cursor, Cursors, PageRequest } from '../resource/parameters.ts';
-import { withEitherHash } from '../upgrade.ts';
 import { type StoredValues, resource } from './fields-and-order.ts';
 
 const { name, path, columns, etag, sortedBy } = resource;
@@ -129,7 +129,7 @@ export const create = (
   values: StoredValues,
   limits: WriteLimits,
 ): Promise<Written<Outcome>> =>
-  withEitherHash(values, (fields) =>
+  withEitherFingerprint(values, (fields) =>
     db.insert(name, values, {
       ...limits,
       request: [fields, null],
@@ -150,7 +150,7 @@ export const replace = (
   limits: WriteLimits,
 ): Promise<Written<Outcome>> => {
   const found = lockRow(id, preconditions, 200);
-  return withEitherHash(values, (fields) =>
+  return withEitherFingerprint(values, (fields) =>
     db.write(
       `${found.sql};
     UPDATE ${TABLE} SET ? WHERE id = ? AND @status = 200;

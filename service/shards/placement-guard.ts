@@ -32,7 +32,7 @@ export class PlacementGuard {
   readonly middleware: Middleware;
 
   constructor(
-    dependencies: Pick<AppDependencies, 'resources' | 'log' | 'tuning'>,
+    dependencies: Pick<AppDependencies, 'resources' | 'log' | 'readDeadlineMs'>,
     shards: readonly Client[],
   ) {
     this.#shards = shards;
@@ -41,7 +41,7 @@ export class PlacementGuard {
     const placedAt = placedByPath(dependencies.resources);
     this.middleware = async (ctx, next) => {
       const resource = placedAt(ctx.path);
-      if (resource !== undefined) await this.#admit(resource, dependencies.tuning.readDeadlineMs);
+      if (resource !== undefined) await this.#admit(resource, dependencies.readDeadlineMs);
       await next();
     };
     if (this.#placed.length > 0) for (const shard of shards.keys()) void this.#follow(shard);

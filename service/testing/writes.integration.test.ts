@@ -1,5 +1,4 @@
 import './scenarios/batches.ts';
 import './scenarios/hung.ts';
 import './scenarios/deadlines.ts';
-import './scenarios/tuning.ts';
 import './scenarios/exactly-once.ts';

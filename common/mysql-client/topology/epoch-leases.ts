@@ -1,3 +1,4 @@
+import { EPOCH_TABLE } from '../../names.ts';
 import { Pool, type Results, type Target } from '../connections/connections.ts';
 import { type Confirmation, EpochLease, type EpochLeaseOptions } from './epoch-lease.ts';
 import type { Primary, Topology } from './topology.ts';
@@ -14,30 +15,22 @@ const CLOCK: EpochLeaseOptions['clock'] = {
 };
 
 /**
- * Builds SQL that commits a write on the primary, and returns the primary's `epoch` in its last
- * result. A statement must follow the commit, because a member that is shutting down reports an
- * unacknowledged commit as successful.
- */
-export type ConfirmingCommit = (primary: Primary) => string;
-
-/**
  * Reads the latest epoch that a member has applied or promised. The operator stores a promise as
  * the host of the channel `epoch`, such as `epoch-7.invalid`. A member that has lost its promise
  * together with its data is in `offline_mode`.
  */
-const latestEpochQuery = (epochTable: string): string => `
+const LATEST_EPOCH = `
 SELECT @@server_uuid AS serverUuid, epoch, (
   SELECT HOST FROM performance_schema.replication_connection_configuration
   WHERE CHANNEL_NAME = 'epoch') AS promise
-FROM ${epochTable} WHERE id = 1 AND NOT @@global.offline_mode`;
+FROM ${EPOCH_TABLE} WHERE id = 1 AND NOT @@global.offline_mode`;
 
 const promisedIn = (host: unknown): number =>
   typeof host === 'string' && host !== '' ? Number(/^epoch-(\d+)/.exec(host)?.[1]) : 0;
 
-function queryOn(pool: Pool, { epoch, serverUuid, epochTable }: Primary): Confirmation {
-  const sql = latestEpochQuery(epochTable);
+function queryOn(pool: Pool, { epoch, serverUuid }: Primary): Confirmation {
   return async () => {
-    const row = await pool.lend(LIMITS, (session) => session.ask(sql));
+    const row = await pool.lend(LIMITS, (session) => session.ask(LATEST_EPOCH));
     // A stale DNS record can lead to the primary, which cannot confirm itself.
     if (row === undefined || row['serverUuid'] === serverUuid) return false;
     return Math.max(Number(row['epoch']), promisedIn(row['promise'])) <= epoch;
@@ -51,12 +44,17 @@ const isCommitOf = ({ epoch, serverUuid }: Primary, { gtid, sets }: Results): bo
 export class EpochLeases {
   /** One connection to each member, so that no busy pool delays a renewal. It opens on first use. */
   readonly #pools: readonly Pool[];
-  readonly #commit: ConfirmingCommit;
+  readonly #commit: string;
   readonly #ended = new EpochLease({ clock: CLOCK, replicas: [], commit: async () => false });
   #epoch = 0;
   #lease = this.#ended;
 
-  constructor(topology: Topology, targets: readonly Target[], commit: ConfirmingCommit) {
+  /**
+   * @param commit SQL that commits a write on the primary, and returns the primary's `epoch` in its
+   * last result. A statement must follow the commit, because a member that is shutting down reports
+   * an unacknowledged commit as successful.
+   */
+  constructor(topology: Topology, targets: readonly Target[], commit: string) {
     this.#pools = targets.map((target) => new Pool(target, { size: 1 }));
     this.#commit = commit;
     this.#ended.end();
@@ -91,7 +89,7 @@ export class EpochLeases {
     const own = this.#pools.find(({ member }) => member.name === primary.pool.member.name);
     const others = this.#pools.filter((pool) => pool !== own);
     const commit: Confirmation = async () =>
-      own !== undefined && isCommitOf(primary, await own.run(this.#commit(primary), [], LIMITS));
+      own !== undefined && isCommitOf(primary, await own.run(this.#commit, [], LIMITS));
     // The cluster may have members that this client was not told about.
     const replicas = others.length === 0 ? [commit] : others.map((pool) => queryOn(pool, primary));
     return new EpochLease({ clock: CLOCK, replicas, commit });

@@ -6,7 +6,7 @@ import type { Status } from './status.ts';
 const primary = (name: string, epoch: number, change: Partial<Status> = {}): KnownMember => {
   const serverUuid = `uuid-${name}`;
   const row = { number: epoch, serverUuid };
-  const polled = { answeredAt: 1000, serverUuid, epochTable: 'epoch', writable: true, epoch: row };
+  const polled = { answeredAt: 1000, serverUuid, writable: true, epoch: row };
   return { name, last: { ...polled, ...change } };
 };
 const replica = (

@@ -1,3 +1,4 @@
+import { EPOCH_TABLE } from '../../names.ts';
 import type { Pool, Row } from '../connections/connections.ts';
 import type { DriverError } from '../errors.ts';
 
@@ -6,8 +7,6 @@ export interface Status {
   /** When the member responded, in milliseconds on this process's monotonic clock. */
   readonly answeredAt: number;
   readonly serverUuid: string;
-  /** The table that holds the member's epoch row. */
-  readonly epochTable: string;
   /** Whether the member has both read_only and offline_mode turned off. */
   readonly writable: boolean;
   /** The member's epoch row: the epoch number and the UUID of that epoch's primary. */
@@ -26,14 +25,7 @@ export interface Status {
   };
 }
 
-/**
- * The tables in which the operator records the current epoch and its primary, in one row with `id`
- * 1. The second table is from version 0.1.0, and may remain until a newer operator promotes a
- * member.
- */
-const EPOCH_TABLES = ['holdfast_operator.epoch', 'holdfast.epoch'] as const;
-
-const statusQuery = (epochTable: string): string => `
+const STATUS_QUERY = `
 SELECT @@server_uuid AS serverUuid, @@global.read_only + @@global.offline_mode AS barred,
   e.epoch AS epoch, e.server_uuid AS epochUuid, c.SOURCE_UUID AS sourceUuid,
   c.SERVICE_STATE = 'ON' AND a.SERVICE_STATE = 'ON' AND NOT EXISTS (
@@ -43,7 +35,7 @@ SELECT @@server_uuid AS serverUuid, @@global.read_only + @@global.offline_mode A
     GREATEST(c.LAST_HEARTBEAT_TIMESTAMP, c.LAST_QUEUED_TRANSACTION_END_QUEUE_TIMESTAMP),
     NOW(6)) DIV 1000 AS silentMs
 FROM (SELECT 1) AS one
-LEFT JOIN ${epochTable} e ON e.id = 1
+LEFT JOIN ${EPOCH_TABLE} e ON e.id = 1
 LEFT JOIN performance_schema.replication_connection_status c ON c.CHANNEL_NAME = ''
 LEFT JOIN performance_schema.replication_applier_status a ON a.CHANNEL_NAME = ''`;
 
@@ -57,16 +49,13 @@ const MISSING = new Set([1044, 1049, 1142, 1146]);
  * @throws the driver's error
  */
 export async function askStatus(probe: Pool, deadlineMs: number): Promise<Status | undefined> {
-  for (const epochTable of EPOCH_TABLES) {
-    const row = await probe.lend({ deadlineMs }, (session) =>
-      session.ask(statusQuery(epochTable)).catch((error: unknown) => {
-        if (!MISSING.has((error as DriverError).errno ?? 0)) throw error;
-        return undefined;
-      }),
-    );
-    if (row !== undefined && row['epoch'] !== null) return readStatus(row, epochTable);
-  }
-  return undefined;
+  const row = await probe.lend({ deadlineMs }, (session) =>
+    session.ask(STATUS_QUERY).catch((error: unknown) => {
+      if (!MISSING.has((error as DriverError).errno ?? 0)) throw error;
+      return undefined;
+    }),
+  );
+  return row === undefined || row['epoch'] === null ? undefined : readStatus(row);
 }
 
 /**
@@ -94,21 +83,20 @@ const NEXT_GTID = `SUBSTRING_INDEX(
  */
 export async function waitForPromotion(
   probe: Pool,
-  { epoch, epochTable }: Status,
+  { epoch }: Status,
   { waitMs, deadlineMs }: { readonly waitMs: number; readonly deadlineMs: number },
 ): Promise<void> {
-  const sql = `SET @next = ${NEXT_GTID}; SELECT epoch INTO @epoch FROM ${epochTable};
+  const sql = `SET @next = ${NEXT_GTID}; SELECT epoch INTO @epoch FROM ${EPOCH_TABLE};
     DO IF(@epoch = ?, WAIT_FOR_EXECUTED_GTID_SET(@next, ?), 0)`;
   await probe.run(sql, [epoch.number, waitMs / 1000], { deadlineMs });
 }
 
-function readStatus(row: Row, epochTable: string): Status {
+function readStatus(row: Row): Status {
   const { serverUuid, barred, epoch, epochUuid, sourceUuid, works, silentMs } = row;
   const hasChannel = typeof sourceUuid === 'string' && sourceUuid !== '';
   return {
     answeredAt: performance.now(),
     serverUuid: String(serverUuid),
-    epochTable,
     writable: Number(barred) === 0,
     epoch: { number: Number(epoch), serverUuid: String(epochUuid) },
     ...(hasChannel && {

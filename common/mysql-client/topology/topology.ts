@@ -13,8 +13,6 @@ export interface Primary {
   /** Grows with each failover. */
   readonly epoch: number;
   readonly serverUuid: string;
-  /** The table that holds the epoch row. */
-  readonly epochTable: string;
   /** Read-only sessions. */
   readonly pool: MemberPool;
   /** A separate pool for writes, so that hanging writes do not block reads. */
@@ -461,9 +459,9 @@ export class WatchedTopology implements Topology {
     const {
       pool,
       writes,
-      last: { serverUuid, epochTable },
+      last: { serverUuid },
     } = watch;
-    this.#primary = { epoch, serverUuid, epochTable, pool, writes };
+    this.#primary = { epoch, serverUuid, pool, writes };
     log.info({ epoch, primary: name }, 'Found the primary');
     if (this.#lastEpoch !== undefined && epoch > this.#lastEpoch) {
       // The new primary is known, so poll the members less often. Finding the replicas is less

@@ -273,7 +273,7 @@ export class Inserts {
           AS once (once_key, once_request, once_place)
         LEFT JOIN ?? ON ${id} = LAST_INSERT_ID() + once_place * @@auto_increment_increment;
       SELECT ${result} AS result FROM ?? WHERE ${id} >= LAST_INSERT_ID() ORDER BY ${id} LIMIT ?;
-      ${commitOnce(attempt.primary, 'NULL, NULL, NULL')}`;
+      ${commitOnce('NULL, NULL, NULL')}`;
     const rows = inserts.map((insert, place) => [
       idAt(place),
       ...names.map((name) => insert.row[name]),

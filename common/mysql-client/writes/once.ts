@@ -1,5 +1,6 @@
 import { hash, randomUUID } from 'node:crypto';
 import { escape } from 'mysql2';
+import { EPOCH_TABLE } from '../../names.ts';
 import { systemClock } from '../async.ts';
 import type { Results, Row } from '../connections/connections.ts';
 import { InvalidInput, KEY_DELETED } from '../errors.ts';
@@ -87,14 +88,13 @@ const END = 'SET wait_timeout = 120, @holdfast_locks = RELEASE_ALL_LOCKS()';
  * deadline that admission.ts has set, the procedure gets no epoch, and therefore rolls back.
  * @param values SQL for the key hash, the request fingerprint and the result
  */
-export const commitOnce = ({ epochTable }: Pick<Primary, 'epochTable'>, values: string): string =>
+export const commitOnce = (values: string): string =>
   `CALL commit_once_v2(${values}, (
-    SELECT epoch FROM ${epochTable} WHERE id = 1 AND server_uuid = @@server_uuid
+    SELECT epoch FROM ${EPOCH_TABLE} WHERE id = 1 AND server_uuid = @@server_uuid
       AND (UNIX_TIMESTAMP(SYSDATE(6)) > @holdfast_deadline) IS NOT TRUE)); ${END}`;
 
 /** Renews the epoch lease while no replica can be queried, as a retry of one reserved key. */
-export const confirmingCommit = (primary: Pick<Primary, 'epochTable'>): string =>
-  `START TRANSACTION; ${commitOnce(primary, "REPEAT(x'00', 32), REPEAT(x'00', 32), 'null'")}`;
+export const CONFIRMING_COMMIT = `START TRANSACTION; ${commitOnce("REPEAT(x'00', 32), REPEAT(x'00', 32), 'null'")}`;
 
 /** The SHA-256 hashes of a write's idempotency key and of its request fingerprint. */
 export interface Claim {
@@ -120,7 +120,7 @@ function distinguishable(_: string, value: unknown): unknown {
  * Hashes a write's idempotency key and content.
  * @param once the caller's idempotency key. Default: a random key
  * @param request the write's content, which must be identical whenever the key is reused
- * @param alias another key that identifies the same write, such as the key in an older format
+ * @param alias another key that identifies the same write
  * @throws InvalidInput for a key that different writes could share by accident, such as a blank one
  */
 export function claim(once: string | undefined, request: unknown, alias?: string): Claim {
@@ -141,7 +141,7 @@ function hashKey(key: unknown, option: string): Buffer {
 
 /**
  * Returns the idempotency keys under which an earlier attempt of a write may be stored: `key`, and
- * then the optional `alias`, such as the same key in an older format. If both are stored, the
+ * then the optional `alias`. If both are stored, the
  * result under `key` is used.
  */
 export const keysOf = ({ key, alias }: Claim): readonly Buffer[] => (alias ? [key, alias] : [key]);
@@ -155,22 +155,18 @@ export const hexLiteral = (bytes: Buffer): string => `X'${bytes.toString('hex')}
 
 /**
  * Builds the SQL that stores a write's idempotency key and commits. The SQL also stores the
- * optional `alias`, such as the same key in an older format. If an earlier attempt has stored the
+ * optional `alias`. If an earlier attempt has stored the
  * alias, the SQL fails with a duplicate-key error, and `Writer.confirmRefusal` looks up that
  * attempt's result.
  * @param result SQL for the result; evaluated once
  */
-export function commitClaim(
-  primary: Pick<Primary, 'epochTable'>,
-  { key, alias, request }: Claim,
-  result: string,
-): string {
+export function commitClaim({ key, alias, request }: Claim, result: string): string {
   const claimed = `${hexLiteral(key)}, ${hexLiteral(request)}`;
-  if (alias === undefined) return commitOnce(primary, `${claimed}, ${result}`);
+  if (alias === undefined) return commitOnce(`${claimed}, ${result}`);
   const stored = `(SELECT result FROM idempotency_key WHERE key_hash = ${hexLiteral(alias)})`;
   return `INSERT INTO idempotency_key (key_hash, body_hash, result)
     VALUES (${hexLiteral(alias)}, ${hexLiteral(request)}, ${result});
-    ${commitOnce(primary, `${claimed}, ${stored}`)}`;
+    ${commitOnce(`${claimed}, ${stored}`)}`;
 }
 
 /** The outcome of a write. */

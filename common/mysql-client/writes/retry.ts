@@ -237,7 +237,7 @@ export class Writer {
     try {
       const refusal = this.#lateRefusals.get(write.claim, attempt.primary.epoch);
       if (refusal !== undefined) throw await this.#whenIdle(refusal, write.claim, attempt);
-      const packet = toPacket(write, attempt.primary);
+      const packet = toPacket(write);
       const looksUp = write.isRetry === true || startedAt - this.#slowAt < LOOK_UP.forMs;
       return readWritten<T>(await this.commit(attempt, packet, { claim: write.claim, looksUp }));
     } catch (error) {
@@ -282,10 +282,7 @@ export class Writer {
     const first = `SELECT key_hash FROM idempotency_key
       WHERE key_hash IN (${keysOf(claim).map(hexLiteral).join(', ')})
       ORDER BY key_hash = ${hexLiteral(claim.key)} DESC LIMIT 1`;
-    const sql = commitOnce(
-      attempt.primary,
-      `COALESCE((${first}), ?), ?, IF(EXISTS (${first}), NULL, 'null')`,
-    );
+    const sql = commitOnce(`COALESCE((${first}), ?), ?, IF(EXISTS (${first}), NULL, 'null')`);
     const values = [randomBytes(32), claim.request];
     const written = readWritten<T>(await this.commit(attempt, { sql, values }), parse);
     if (written.isReplay) return written;
@@ -317,11 +314,8 @@ export interface Write extends Packet {
 }
 
 /** Appends the SQL that stores the write's idempotency key, and commits. */
-export const toPacket = (
-  { sql, values, result, claim }: Write,
-  primary: Pick<Primary, 'epochTable'>,
-): Packet => {
-  const end = commitClaim(primary, claim, result);
+export const toPacket = ({ sql, values, result, claim }: Write): Packet => {
+  const end = commitClaim(claim, result);
   // The line break is needed because the caller's SQL may end with a comment.
   return { sql: `${sql.replace(/;\s*$/, '')}\n; ${end}`, values };
 };

@@ -61,7 +61,7 @@ export async function runTransaction<T>(
     }
     writer.options.events.sent?.(1);
     const result = await statements.during(work);
-    const results = await statements.send(commitClaim(attempt.primary, claim, '?'), [result]);
+    const results = await statements.send(commitClaim(claim, '?'), [result]);
     return readCommit(results, attempt.primary);
   };
   try {

@@ -63,7 +63,7 @@ const millisecondsIn = (header: unknown): readonly number[] =>
   (String(header).match(/\d+\.\d+/g) ?? []).map((seconds) => Number(seconds) * 1000);
 
 /**
- * Runs the self-test of an nginx. Releases up to 0.4.0 have none, and always pass.
+ * Runs the self-test of an nginx.
  * @throws Error if nginx does not respond in time
  */
 export async function testNginx(healthPort: Target): Promise<SelfTest> {
@@ -75,9 +75,7 @@ export async function testNginx(healthPort: Target): Promise<SelfTest> {
     return { canServe: false, ms, problem: CUT_OFF };
   const cacheOff = headers['x-cache-off'];
   if (cacheOff === undefined) return { canServe: true, ms };
-  // Releases up to 0.5.0 send `yes` instead of the directory.
   const path = Buffer.from(String(cacheOff), 'latin1').toString();
-  const volume = path === 'yes' ? 'its volume' : `the volume of ${path}`;
-  const problem = `serves without its cache, because ${volume} is nearly full or not writable. Free disk space`;
+  const problem = `serves without its cache, because the volume of ${path} is nearly full or not writable. Free disk space`;
   return { canServe: true, ms, problem };
 }

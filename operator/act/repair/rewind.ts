@@ -17,8 +17,7 @@ import { closeClients, tryReadOnly } from '../demote.ts';
 
 /**
  * How long the operator waits for mysqld to exit after requesting a SIGKILL. A MySQL pod checks for
- * such a request once a second. Pods of earlier holdfast releases never check, so for them the wait
- * times out.
+ * such a request once a second.
  */
 const KILL_TIMEOUT_MS = 3000;
 

@@ -174,16 +174,16 @@ test(
 );
 
 test(
-  'a session that runs a CLONE rejects other statements, because a statement timeout would abort the CLONE',
+  "a member's lock rejects statements while a CLONE runs",
   LIMIT,
   async () => {
     const locks = operatorLocks();
     await leadAll(locks);
     const lock = locks.of('mysql-1');
-    // The long timeout makes MemberLock treat the SLEEP as a long-running statement, like a CLONE.
-    const clone = lock.run('SELECT SLEEP(0.5) AS interrupted', 3_600_000);
+    const clone = await lock.openForClone();
     await assert.rejects(lock.run('DO 0', 100), /mysql-1 is being re-seeded/);
-    assert.deepEqual(await clone, [{ interrupted: 0 }]);
+    await lock.endClone(clone);
+    assert.deepEqual(await lock.run('SELECT 1 AS one', 1000), [{ one: 1 }]);
     assert.equal(lock.held, true);
   },
 );

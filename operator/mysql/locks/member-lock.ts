@@ -12,11 +12,6 @@ const IDLE_SECONDS = 20;
 /** Interval between keepalive statements on an idle session, ms. */
 const KEEP_ALIVE_MS = 5000;
 const CONNECT_MS = 1000;
-/**
- * A statement whose timeout exceeds this many milliseconds counts as long-running.
- * While such a statement runs, the session rejects all others.
- */
-const LONG_MS = 60_000;
 /** How long to wait for a killed session to release its lock, and the retry interval, ms. */
 const ENDED_MS = 500;
 const ENDED_POLL_MS = 10;
@@ -78,9 +73,8 @@ export class MemberLock {
   #asker: AdminSession | undefined;
   #asking: Promise<boolean> | undefined;
   #closed = false;
-  /** The number of statements in flight. `#long` counts the long-running ones among them. */
+  /** The number of statements in flight. */
   #running = 0;
-  #long = 0;
   /** The connection ID of the session that held the clone lock at the last check; 0 for none. */
   #cloner = 0;
   #usedAt = 0;
@@ -104,11 +98,6 @@ export class MemberLock {
   /** Whether a CLONE is replacing the member's data, whichever operator has started it. */
   get isCloning(): boolean {
     return this.held && this.#cloner > 0;
-  }
-
-  /** Whether statements are rejected, because a CLONE or another long statement is running. */
-  get occupied(): boolean {
-    return this.#long > 0 || this.isCloning;
   }
 
   /** Takes the lock if it is free. Never rejects. */
@@ -164,7 +153,7 @@ export class MemberLock {
 
   /**
    * Runs a statement in the session that holds the lock.
-   * @throws NotLeadingError if the lock is not held
+   * @throws NotLeadingError if the lock is not held, or a CLONE is running
    * @throws DeadlineError on a timeout, which also closes the session and releases the lock
    */
   async run(
@@ -172,8 +161,7 @@ export class MemberLock {
     deadlineMs: number,
     values: readonly unknown[] = [],
   ): Promise<readonly Row[]> {
-    // Behind a long statement, this one would time out, and a timeout kills the session.
-    if (this.occupied) throw new NotLeadingError(`${this.member.name} is being re-seeded`);
+    if (this.isCloning) throw new NotLeadingError(`${this.member.name} is being re-seeded`);
     return this.#run(sql, deadlineMs, values);
   }
 
@@ -223,9 +211,7 @@ export class MemberLock {
     const session = this.#session;
     if (session?.alive !== true)
       throw new NotLeadingError(`this operator does not hold the lock of ${this.member.name}`);
-    const long = Number(deadlineMs > LONG_MS);
     this.#running += 1;
-    this.#long += long;
     try {
       return await session.query(sql, deadlineMs, values);
     } catch (error) {
@@ -233,7 +219,6 @@ export class MemberLock {
       throw error;
     } finally {
       this.#running -= 1;
-      this.#long -= long;
       this.#usedAt = this.#access.clock.now();
     }
   }

@@ -11,7 +11,7 @@ const SLOW_MS = 120_000;
  * Reads the data directory's path and free space. MySQL cannot report free space, so the pod's
  * readiness probe writes the number of free bytes to `myisam_max_sort_file_size`, a variable that
  * only MyISAM uses. Before the first probe, the variable has its default of 8 EiB. The volume's size
- * is in `myisam_sort_buffer_size`, except in pods of releases up to 0.5.0.
+ * is in `myisam_sort_buffer_size`.
  */
 export const VOLUME = {
   directory: '@@global.datadir',

@@ -24,8 +24,7 @@ export const LOAD_STATEMENT = `SELECT
 
 /**
  * Parses the result of {@link LOAD_STATEMENT}.
- * @returns undefined if the member's Performance Schema does not measure file I/O waits, as with
- * holdfast 0.4.0 and older
+ * @returns undefined if the member's Performance Schema does not measure file I/O waits
  */
 export const readLoad = ([row]: readonly Row[]): Load | undefined =>
   row?.['isMeasured'] === 'YES'

@@ -32,11 +32,8 @@ export interface RawStatus {
     readonly unacknowledged: number;
     readonly sending: number;
   } | null;
-  /**
-   * A primary's disk activity counters. They are null on a member that holdfast 0.2.0 or older has
-   * started.
-   */
-  readonly disk: { readonly binlogBytes: number | null; readonly syncs: number | null } | null;
+  /** A primary's disk activity counters. */
+  readonly disk: { readonly binlogBytes: number; readonly syncs: number } | null;
   readonly receiver: RawReceiver | null;
   readonly applier: {
     readonly running: string;

@@ -9,13 +9,8 @@ import { isSameEndpoint } from '../../../common/mysql/members.ts';
 import { promiserOf } from '../../../common/mysql/promiser.ts';
 import type { ProxyRoute } from '../../../common/mysql/sync-proxy.ts';
 import { readMark } from '../../../common/mysql/unlogged-mark.ts';
-import {
-  EPOCH_CHANNEL,
-  EPOCH_TABLE,
-  FENCED_HOST,
-  OLD_EPOCH_TABLE,
-  USERS,
-} from '../../../common/names.ts';
+import { EPOCH_CHANNEL, EPOCH_TABLE, FENCED_HOST, USERS } from '../../../common/names.ts';
+import { OLD_EPOCH_TABLE } from '../../../common/upgrades/epoch-table.ts';
 import type { EpochPromise, MemberStatus } from '../../decide/observation.ts';
 import { readDurability } from '../durability.ts';
 import { isElsewhere } from '../epoch-row.ts';
@@ -130,7 +125,7 @@ const statement = (row: string): string =>
 
 /** A member's whole status in one row and one round trip. */
 export const STATUS_STATEMENT = statement(rowIn(EPOCH_TABLE));
-/** The status query for a member whose epoch row is still in the table of version 0.1.0. */
+/** The status query for a member whose epoch row has yet to be moved. */
 export const STATUS_STATEMENT_OLD = statement(rowIn(OLD_EPOCH_TABLE));
 /** The status query for a member that has no epoch table yet. */
 export const STATUS_STATEMENT_WITHOUT_ROW = statement('NULL');

@@ -96,7 +96,7 @@ class TopologyModel implements Topology {
     const refuse = (): Promise<never> => Promise.reject(new Error('The model has no purge'));
     const writes = { use: refuse, run: refuse };
     const serverUuid = `server-of-${epoch}`;
-    this.#primary = pool && { epoch: epoch ?? 0, serverUuid, epochTable: 'epoch', pool, writes };
+    this.#primary = pool && { epoch: epoch ?? 0, serverUuid, pool, writes };
     for (const listener of this.#listeners) listener();
   }
 }

@@ -70,6 +70,7 @@ test('slow writes through nginx succeed, and each runs once', LIMIT, async (t) =
   const addresses = ['slow PUT', 'delete', '8 s', '8 s with a key', '1.2 s'];
   assert.deepEqual(await Promise.all(addresses.map(count)), [2, 0, 1, 1, 1]);
   assert.equal(await runs(), 7);
+  assert.match(webs.map((web) => web.log()).join(''), /"status":503.*"Slow request"/);
 });
 
 test('a slow write that MySQL refuses gets that error, not a timeout', LIMIT, async (t) => {

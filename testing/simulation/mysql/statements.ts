@@ -189,8 +189,6 @@ const restart: Handler = (mysqld, _, { done }) => {
 /** Statements that run without a simulated delay, and do not require the member's lock. */
 const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
   [STATUS_STATEMENT, status(wholeStatus)],
-  // This query reads the epoch table of older holdfast releases, which simulated members never
-  // have.
   [STATUS_STATEMENT_OLD, (_, __, { done }) => done(NO_SUCH_TABLE)],
   [
     STATUS_STATEMENT_WITHOUT_ROW,
