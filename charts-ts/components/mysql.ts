@@ -173,6 +173,7 @@ export const mysqlFiles = (settings: Settings): Record<string, string> => ({
   'mysql-ready.sh': readFileSync(join(ROOT, 'common/upgrades/mysql-ready.sh'), 'utf8'),
   'mysql-reserve.sh': shared('reserve.sh'),
   'mysql-rewind.sh': shared('rewind.sh'),
+  'mysql-upgrade.sh': shared('../../upgrades/member-volume.sh'),
   'mysql.sh': script('mysql.sh'),
 });
 

@@ -18,6 +18,7 @@ say() { printf 'holdfast: %s\n' "$*" >&2; }
 . "$settings/mysql-readiness.sh"
 . "$settings/mysql-reserve.sh"
 . "$settings/mysql-rewind.sh"
+. "$settings/mysql-upgrade.sh"
 
 # The background loops start no process while nothing happens.
 
@@ -130,6 +131,7 @@ write_options() {
 
 prepare() {
   release_reserve_for_start
+  upgrade_volume
   series_fits && put_broken_data_aside && choose_name_case "${MYSQL_OPTIONS:-}" || return 1
   # Temporary files that a killed mysqld has left.
   rm -rf "$volume/tmp"

@@ -161,6 +161,7 @@ data:
   mysql-ready.sh: (charts-ts/scripts)
   mysql-reserve.sh: (charts-ts/scripts)
   mysql-rewind.sh: (charts-ts/scripts)
+  mysql-upgrade.sh: (charts-ts/scripts)
   mysql.sh: (charts-ts/scripts)
 kind: ConfigMap
 metadata:

@@ -10,7 +10,7 @@ import { startStack } from '../../testing/fixtures/service/stack.ts';
 import { value } from '../../testing/harness/replication.ts';
 
 /** The tables of release 0.1.0, and a stub of one of its procedures. */
-const SCHEMA = readFileSync(join(import.meta.dirname, 'service-schema.test.sql'), 'utf8');
+const SCHEMA = readFileSync(join(import.meta.dirname, 'testing/service-schema.sql'), 'utf8');
 const MIGRATIONS = [
   '0001-tables',
   '0002-procedures',

@@ -46,7 +46,7 @@ export class Topologies {
     const login = { user, password, encryption: encryptionBy(ca) };
     const targets = members.map((member) => ({ member, ...login }));
     const topology = new WatchedTopology({ targets, poolSize: this.#poolSize, log });
-    const epochLeases = new EpochLeases(topology, targets, () => CONFIRMING_COMMIT);
+    const epochLeases = new EpochLeases(topology, targets, CONFIRMING_COMMIT);
     return { ca, log, topology, epochLeases };
   }
 }

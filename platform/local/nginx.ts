@@ -9,6 +9,7 @@ import type { NginxSettings } from '../../common/servers/nginx/settings.ts';
 import { WATCHDOG_SCRIPT } from '../../common/servers/nginx/watchdog.ts';
 import { signalProcess } from '../../common/system/processes.ts';
 import { argvOf, type Program } from '../../common/system/run.ts';
+import { removeNestedCache } from '../../common/upgrades/nginx-cache.ts';
 
 /**
  * Makes the nginx worker run as root if this process does, because another user might be unable to
@@ -44,6 +45,7 @@ export function prepareNginx(nginx: Program, settings: NginxSettings): readonly 
   const drainFile = join(directory, `draining-${randomBytes(8).toString('hex')}`);
   try {
     mkdirSync(directory, { recursive: true, mode: 0o750 });
+    removeNestedCache(directory);
     writeFileSync(file, nginxConf({ ...settings, drainFile }));
     if (settings.isWithdrawn !== true) rmSync(join(directory, LEAVING), { force: true });
   } catch (error) {

@@ -60,7 +60,7 @@ const PROVISIONING_GRANT =
   'SYSTEM_USER ON *.* ' +
   `TO '${USERS.operator}'@'%' WITH GRANT OPTION;`;
 
-/** The operator may grant these privileges to other accounts: see operator/mysql/epoch-row.ts. */
+/** The operator may grant these privileges to other accounts: see gateway/procedures/. */
 const OWN_DATABASE = [`ALL ON ${OPERATOR_DATABASE}.*`, `GRANT OPTION ON ${OPERATOR_DATABASE}.*`];
 
 /** The tables that time-zones.ts and `mysql_tzinfo_to_sql` populate. */

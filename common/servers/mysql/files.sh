@@ -21,8 +21,6 @@ recovery_mark=$data/recovery.begun
 # lack binlogs, so that mysqld never starts again.
 # It is not kept, since the next clone might not fit beside it. Whoever initializes next deletes it.
 put_broken_data_aside() {
-  # Releases up to 0.2.0 kept it there.
-  rm -rf "$volume/data-broken-off"
   first_start_was_interrupted || clone_was_interrupted || return 0
   say "a CLONE was interrupted; discarding the incomplete data"
   keep_binlogs "$(server_uuid)" && rm -rf "$volume/partial" && mv "$data" "$volume/partial"

@@ -213,14 +213,12 @@ for (const shell of SHELLS) {
       run('put_broken_data_aside');
       assert.ok(existsSync(inData('auto.cnf')));
       mark('#status_error');
-      mkdirSync(join(volume, 'data-broken-off'));
       assert.equal(
         run('put_broken_data_aside'),
         'a CLONE was interrupted; discarding the incomplete data',
       );
       assert.ok(!existsSync(join(volume, 'data')));
       assert.ok(existsSync(join(volume, 'partial', 'auto.cnf')));
-      assert.ok(!existsSync(join(volume, 'data-broken-off')));
       assert.deepEqual(kept(), ['one']);
     });
 

@@ -30,6 +30,7 @@ export const memberDirectory = (root: string): MemberDirectory => ({
 });
 
 const SCRIPT = join(import.meta.dirname, 'files.sh');
+const UPGRADE_SCRIPT = join(import.meta.dirname, '../../upgrades/member-volume.sh');
 
 const linesOf = (text: string): readonly string[] => text.split('\n').filter((line) => line !== '');
 
@@ -44,9 +45,12 @@ export async function runOnFiles(
   commands: string,
   options: RunOptions = {},
 ): Promise<{ readonly lines: readonly string[]; readonly events: readonly string[] }> {
-  const script = `set -u; volume=$1; say() { printf '%s\\n' "$*" >&2; }; . "$2"; ${commands}`;
+  const script = `set -u; volume=$1; say() { printf '%s\\n' "$*" >&2; }; . "$2"; . "$3"; ${commands}`;
   try {
-    const { stdout, stderr } = await run(['sh', '-c', script, 'sh', root, SCRIPT], options);
+    const { stdout, stderr } = await run(
+      ['sh', '-c', script, 'sh', root, SCRIPT, UPGRADE_SCRIPT],
+      options,
+    );
     return { lines: linesOf(stdout), events: linesOf(stderr) };
   } catch (cause) {
     if (!(cause instanceof RunError)) throw cause;

@@ -50,7 +50,7 @@ export interface Initialization extends DataMaking {
  */
 export async function initializeMember(member: Initialization): Promise<readonly string[]> {
   const { mysqld, directory } = member;
-  const { events } = await runOnFiles(directory, 'put_broken_data_aside');
+  const { events } = await runOnFiles(directory, 'upgrade_volume; put_broken_data_aside');
   if (existsSync(directory.data)) {
     await checkVersion(directory, mysqld.version);
     return events;

@@ -168,8 +168,7 @@ watch_over() {
 
 now=0 previous=0 interval=2
 {
-  # Releases up to 0.5.0 kept the cache in subdirectories.
-  rm -rf "$directory/lease" "$cache"/[0-9a-f]
+  rm -rf "$directory/lease"
   now=$(date +%s) && renew_lease
   check_cache
 } 2>/dev/null

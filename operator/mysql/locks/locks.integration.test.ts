@@ -173,17 +173,13 @@ test(
   },
 );
 
-test(
-  "a member's lock rejects statements while a CLONE runs",
-  LIMIT,
-  async () => {
-    const locks = operatorLocks();
-    await leadAll(locks);
-    const lock = locks.of('mysql-1');
-    const clone = await lock.openForClone();
-    await assert.rejects(lock.run('DO 0', 100), /mysql-1 is being re-seeded/);
-    await lock.endClone(clone);
-    assert.deepEqual(await lock.run('SELECT 1 AS one', 1000), [{ one: 1 }]);
-    assert.equal(lock.held, true);
-  },
-);
+test("a member's lock rejects statements while a CLONE runs", LIMIT, async () => {
+  const locks = operatorLocks();
+  await leadAll(locks);
+  const lock = locks.of('mysql-1');
+  const clone = await lock.openForClone();
+  await assert.rejects(lock.run('DO 0', 100), /mysql-1 is being re-seeded/);
+  await lock.endClone(clone);
+  assert.deepEqual(await lock.run('SELECT 1 AS one', 1000), [{ one: 1 }]);
+  assert.equal(lock.held, true);
+});
