@@ -58,11 +58,8 @@ export interface Platform {
 /** The operator's access to one member's sync proxy. */
 export interface SyncProxyAccess {
   readonly routes: readonly ProxyRoute[];
-  /**
-   * @returns undefined if the member must not use a proxy now, as during an upgrade from 0.4.0
-   * @throws Error if the proxy does not respond in time
-   */
-  readonly poll: (timeoutMs: number) => Promise<SyncProxyReport | undefined>;
+  /** @throws Error if the proxy does not respond in time */
+  readonly poll: (timeoutMs: number) => Promise<SyncProxyReport>;
   /**
    * Resolves when the member's mysqld, which must be running now, begins to exit.
    * @throws Error if the proxy cannot tell, or the signal is aborted

@@ -53,9 +53,9 @@ const KEEP_RELAY_LOG = ', RELAY_LOG_POS = 4';
 /** What the operator knows of a member's sync proxy. */
 interface ObservedProxy {
   readonly routes: readonly ProxyRoute[];
-  readonly state: SyncProxy | undefined;
+  readonly state: SyncProxy;
   /** Polls the proxy now, and returns its state. */
-  refresh(): Promise<SyncProxy | undefined>;
+  refresh(): Promise<SyncProxy>;
 }
 
 /** Options for {@link MemberControl}. */

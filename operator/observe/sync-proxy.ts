@@ -46,19 +46,11 @@ export class SyncProxyWatcher {
     return this.#access.routes;
   }
 
-  /** The proxy's state; undefined if the platform offers the member no proxy now. */
-  get state(): SyncProxy | undefined {
+  get state(): SyncProxy {
     const report = this.#report;
-    if (this.#pollError !== undefined)
+    if (this.#pollError !== undefined || report === undefined)
       return { responds: false, report, problem: `does not respond: ${this.#pollError}` };
-    return (
-      report && {
-        responds: true,
-        report,
-        problem: this.#problemIn(report),
-        isSuspect: this.#isSuspect,
-      }
-    );
+    return { responds: true, report, problem: this.#problemIn(report), isSuspect: this.#isSuspect };
   }
 
   get #isSuspect(): boolean {
@@ -75,18 +67,18 @@ export class SyncProxyWatcher {
   async poll(graceMs: number): Promise<void> {
     if (this.#isPolling) return;
     this.#isPolling = true;
-    const before = this.state?.problem;
+    const before = this.state.problem;
     try {
       this.#record(await this.#access.poll(RESPONSE_MS + graceMs));
     } catch (error) {
       this.#pollError = (error as NodeJS.ErrnoException).code ?? (error as Error).message;
     }
     this.#isPolling = false;
-    if (this.state?.problem !== before) this.#nudge();
+    if (this.state.problem !== before) this.#nudge();
   }
 
   /** Polls at once, since a sync may just have failed. A timeout shows only in the result. */
-  async refresh(): Promise<SyncProxy | undefined> {
+  async refresh(): Promise<SyncProxy> {
     try {
       this.#record(await this.#access.poll(RESPONSE_MS));
       return this.state;
@@ -95,8 +87,8 @@ export class SyncProxyWatcher {
     }
   }
 
-  #record(report: SyncProxyReport | undefined): void {
-    if (report?.syncError === null && typeof this.#report?.syncError === 'string')
+  #record(report: SyncProxyReport): void {
+    if (report.syncError === null && typeof this.#report?.syncError === 'string')
       this.#avoid(`recently reported that ${this.#report.syncError}`);
     this.#report = report;
     this.#pollError = undefined;
@@ -113,7 +105,7 @@ export class SyncProxyWatcher {
       receiver?.isProxied === true &&
       receiver.state === 'connecting' &&
       !receiver.isRefused &&
-      this.state?.problem === undefined;
+      this.state.problem === undefined;
     this.#connectingSince = isFailing ? (this.#connectingSince ?? now) : undefined;
     if (!isFailing || now - (this.#connectingSince ?? now) < CONNECT_MS) return;
     this.#avoid(`did not connect it to its source: ${receiver.error.slice(0, 200) || 'timed out'}`);

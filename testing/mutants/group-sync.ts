@@ -79,7 +79,7 @@ export const GROUP_SYNC_MUTANTS = [
   },
   {
     name: 'no-syncs-without-proxy',
-    scenario: 'upgrade-without-proxy',
+    scenario: 'without-proxy',
     rule: 'sync_relay_log is lowered only for a channel that points at the proxy.',
     edits: [source('if (proxy !== undefined) await', 'await')],
   },

@@ -14,7 +14,6 @@ import { reportOf, shrink } from './report.ts';
 import { outside } from './run.ts';
 import type { Schedule } from './schedule.ts';
 import { seededSchedule, seededSchedules } from './seeds.ts';
-import { linkOf } from './start.ts';
 
 const BAR = 30;
 /** The number of schedules between updates of the progress bar. */
@@ -69,17 +68,7 @@ export async function simulate({
   return 1;
 }
 
-/**
- * Simulates a fault schedule, and prints its event log with a link that replays it in the browser.
- */
+/** Simulates a fault schedule, and prints its event log. */
 async function printHistory(scheduleOf: () => Schedule): Promise<void> {
-  const text = await outside(() => {
-    const schedule = scheduleOf();
-    const at = Math.max(0, Math.min(...schedule.faults.map((fault) => fault.at)) - 500);
-    return (
-      `${reportOf(schedule)}\n\nTo watch it, run npx holdfast site and open site/index.html` +
-      linkOf({ schedule, actions: [], at })
-    );
-  });
-  process.stdout.write(`${text}\n`);
+  process.stdout.write(`${await outside(() => reportOf(scheduleOf()))}\n`);
 }

@@ -2,7 +2,6 @@ import type { Durability } from '../../common/mysql/durability.ts';
 import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { ProxyRoute, SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
 import type { Random } from '../../drills/random.ts';
-import type { OperatorEvent } from '../../operator/journal.ts';
 import type { Lease } from './environment/lease.ts';
 import type { Way, Network } from './environment/network.ts';
 import type { Process, Timeline } from './environment/timeline.ts';
@@ -16,12 +15,6 @@ import type { Row, Transaction } from './mysql/transaction.ts';
  * directly on each other.
  */
 
-/**
- * Metadata of a line in the simulation's event log: the members concerned and, for an operator
- * event, the event code.
- */
-export type About = Partial<Pick<OperatorEvent, 'code' | 'member' | 'members'>>;
-
 /** The complete state of one simulation run. */
 export interface World {
   readonly timeline: Timeline;
@@ -32,11 +25,7 @@ export interface World {
   readonly addresses: readonly MemberAddress[];
   readonly checks: Checks;
   /** The event log, or undefined if this run does not record one. */
-  readonly history:
-    | {
-        readonly note: (who: string, text: string, about?: About) => void;
-      }
-    | undefined;
+  readonly history: { readonly note: (who: string, text: string) => void } | undefined;
   /**
    * Called before each operator statement takes effect, except for read-only queries. It may inject
    * a fault that kills the member or the operator.
@@ -79,7 +68,7 @@ export interface ModelMember {
   version: string;
   /**
    * Whether the member's supervisor can rewind a failed primary (drop its unreplicated
-   * transactions) instead of cloning it. False simulates holdfast 0.3.0.
+   * transactions) instead of cloning it.
    */
   rewinds: boolean;
   /** Whether relay_log_recovery is ON, which discards the relay log at each start. */
@@ -154,7 +143,7 @@ export interface ModelProxy {
   readonly routes: readonly ProxyRoute[];
   /** Pausing this process stops the forwarding, but not the responses to polls. */
   readonly process: Process;
-  /** False for a member of holdfast 0.4.0, which has no proxy. */
+  /** False if the platform has no proxy for the member. */
   isDeployed: boolean;
   readonly isListening: boolean;
   downUntil: number;

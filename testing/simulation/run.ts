@@ -95,15 +95,16 @@ function configureDurability(member: ModelMember, { durability }: Schedule): voi
   });
 }
 
-/** Whether a replica leaves its syncs to its proxy, or connects directly if it needs no syncs. */
-function hasIntendedRoute({ mysqld, disk, isForgetful }: ModelMember): boolean {
+/** Whether a replica leaves its syncs to its proxy, if it has a proxy and needs syncs. */
+function hasIntendedRoute({ mysqld, disk, isForgetful, proxy }: ModelMember): boolean {
   if (mysqld === undefined) return false;
   // The operator does not optimize a member whose settings an administrator must correct.
   if (mysqld.isOpen || isForgetful) return true;
   const { durability, syncPeriod, receiver } = mysqld.replication;
   const isProxied = disk.source?.proxy !== undefined;
   return (
-    receiver === 'on' && (durability === 'received' ? !isProxied : isProxied && syncPeriod === 0)
+    receiver === 'on' &&
+    (durability === 'received' || !proxy.isDeployed ? !isProxied : isProxied && syncPeriod === 0)
   );
 }
 

@@ -148,7 +148,7 @@ export interface Schedule {
   readonly forgetful?: 0 | 1 | 2;
   /** Members that run MySQL 8.4 until the faults are over, as during an upgrade. */
   readonly older?: readonly number[];
-  /** Members that have no sync proxy until the faults are over, as during an upgrade from 0.4.0. */
+  /** Members that have no sync proxy. */
   readonly withoutProxy?: readonly number[];
   /** The number of transactions after which a relay log rotates. By default, there is no limit. */
   readonly relayLogSize?: number;
@@ -168,8 +168,8 @@ export interface Schedule {
   /** The maximum allowed number of CLONE statements. */
   readonly clones?: number;
   /**
-   * How a failed primary rejoins. `unsupported`: it cannot rewind its binary log, as in holdfast
-   * 0.3.0. `required`: it must rewind, and any CLONE fails the run.
+   * How a failed primary rejoins. `unsupported`: it never rewinds its binary log, and so may need a
+   * clone. `required`: it must rewind, and any CLONE fails the run.
    */
   readonly rewind?: 'unsupported' | 'required';
 }

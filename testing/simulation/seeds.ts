@@ -83,7 +83,7 @@ const STATEMENTS = [
 /** The share of schedules in which replicas are left with incomplete transactions. */
 const INCOMPLETE = 0.25;
 /** The shares of schedules with members that have no sync proxy, and with tiny relay logs. */
-const UPGRADING = 0.1;
+const WITHOUT_PROXY = 0.1;
 const ROTATING = 0.15;
 /** The share of schedules in which gateways read from the primary. */
 const WITH_GATEWAYS = 0.05;
@@ -149,7 +149,9 @@ function syncedSchedule(seed: number): Schedule {
     ...(random.chance(INCOMPLETE) && { incomplete: true }),
     load: { ...schedule.load, retries: !random.chance(NO_RETRIES) },
     ...(random.chance(NO_REWINDS) && { rewind: 'unsupported' }),
-    ...(random.chance(UPGRADING) && { withoutProxy: random.pick([[0], [1], [0, 1], [0, 1, 2]]) }),
+    ...(random.chance(WITHOUT_PROXY) && {
+      withoutProxy: random.pick([[0], [1], [0, 1], [0, 1, 2]]),
+    }),
     ...(random.chance(ROTATING) && { relayLogSize: random.whole(2, 6) }),
     ...(random.chance(WITH_GATEWAYS) && { gateways: true }),
   };

@@ -34,11 +34,6 @@ export interface Load {
 }
 
 /**
- * A client event. It is reported with the writer's index, or for `reads` with the member's index.
- */
-export type Doing = 'reads' | 'begins a write' | 'has written' | 'gives up';
-
-/**
  * The simulated clients. Writers find the primary as the service does, and retry with the same
  * idempotency key. Readers read from replicas.
  */
@@ -48,10 +43,7 @@ export class Clients {
   acknowledged = 0;
   /** Set this to make the writers stop after their current write. */
   stopped = false;
-  /** An optional listener for client events. */
-  watch: ((doing: Doing, number: number) => void) | undefined;
-  readonly process = newProcess('clients');
-  readonly writers: number;
+  readonly #process = newProcess('clients');
   #gapMs = 0;
   #last = 0;
   readonly #world: World;
@@ -63,8 +55,7 @@ export class Clients {
   constructor(world: World, random: Random, load: Load) {
     this.#world = world;
     this.#random = random;
-    this.writers = load.writers;
-    this.#open = simulatedSessions(world, { process: this.process, host: HOST.clients });
+    this.#open = simulatedSessions(world, { process: this.#process, host: HOST.clients });
     for (let writer = 0; writer < load.writers; writer += 1) void this.#write(writer, load);
     for (let reader = 0; reader < (load.readers ?? 1); reader += 1) this.#read();
   }
@@ -74,7 +65,6 @@ export class Clients {
     for (let number = 0; !this.stopped; number += 1) {
       await this.#sleep(this.#random.between(0.5, 1.5) * pauseMs);
       const begun = this.#world.timeline.now;
-      this.watch?.('begins a write', writer);
       let isDone = false;
       let mayTry = true;
       while (!isDone && mayTry && this.#world.timeline.now - begun < GIVE_UP_MS) {
@@ -90,7 +80,6 @@ export class Clients {
           mayTry = retries;
         }
       }
-      this.watch?.(isDone ? 'has written' : 'gives up', writer);
     }
   }
 
@@ -110,7 +99,7 @@ export class Clients {
   }
 
   async #findPrimary(): Promise<AdminSession | undefined> {
-    const found = await Promise.all(this.#world.addresses.map((member) => this.#look(member)));
+    const found = await Promise.all(this.#world.addresses.map((member) => this.#probe(member)));
     let best: { epoch: number; session: AdminSession } | undefined;
     for (const one of found) {
       if (one === undefined) continue;
@@ -123,7 +112,7 @@ export class Clients {
     return best?.session;
   }
 
-  async #look(
+  async #probe(
     member: World['addresses'][number],
   ): Promise<{ epoch: number; session: AdminSession } | undefined> {
     const session = await this.#open({
@@ -160,14 +149,13 @@ export class Clients {
       (disk.row?.epoch ?? 0) >= this.#epoch
     ) {
       checks.shown(member);
-      this.watch?.('reads', member.index);
     }
-    timeline.after(this.#random.between(200, 800), () => this.#read(), this.process);
+    timeline.after(this.#random.between(200, 800), () => this.#read(), this.#process);
   }
 
   #sleep(ms: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    this.#world.timeline.after(ms, resolve, this.process);
+    this.#world.timeline.after(ms, resolve, this.#process);
     return promise;
   }
 }

@@ -86,7 +86,6 @@ export class Faults {
       member.diskResumes();
       member.applyMs = 1;
       const { proxy } = member;
-      proxy.isDeployed = true;
       proxy.syncMs = SYNC_MS;
       proxy.downUntil = proxy.silentUntil = proxy.failsUntil = 0;
       timeline.resume(proxy.process);
@@ -100,7 +99,7 @@ export class Faults {
 
   #happen(fault: Fault, there: FaultSite | undefined): void {
     const member = this.#member(fault, there?.member);
-    this.#world.history?.note('fault', describeFault(fault), { member: member.name });
+    this.#world.history?.note('fault', describeFault(fault));
     this.#world.timeline.unsettled = true;
     const operator = fault.operator === 'there' ? there?.operator : this.#operators[fault.operator];
     this.#acts[fault.kind]({ member, operator, forMs: fault.forMs });

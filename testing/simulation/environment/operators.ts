@@ -84,7 +84,7 @@ export class OperatorHost {
         void session.lost.then(() => this.#sessions.delete(session));
         return session;
       },
-      listen: (event) => world.history?.note(this.name, event.text, event),
+      listen: (event) => world.history?.note(this.name, event.text),
     });
     this.loop = loop;
     this.context = context;
@@ -138,13 +138,13 @@ export class OperatorHost {
    * Simulates an administrator's decision about rows that were written without binary logging:
    * `holdfast data keep` on the primary, or `holdfast data discard` on a replica.
    */
-  decideOnData(order: typeof keep, member: string): void {
+  decideOnData(command: typeof keep, member: string): void {
     const { context, loop, process } = this;
     if (context === undefined || loop === undefined) return;
     const decision = { member, isConfirmed: true, switchover: () => Promise.resolve() };
     this.#world.timeline.after(
       0,
-      () => void order(context, loop, decision).catch(nothing),
+      () => void command(context, loop, decision).catch(nothing),
       process,
     );
   }
@@ -181,7 +181,9 @@ export class OperatorHost {
       yields: () => world.lease.isThere && world.lease.heldByOther(this.name, world.timeline.now),
       isRelieved: () => world.lease.renewedByOther(this.name, world.timeline.now),
       syncProxies: new Map(
-        world.members.map((member) => [member.name, proxyAccess(member, this.host, process)]),
+        world.members
+          .filter(({ proxy }) => proxy.isDeployed)
+          .map((member) => [member.name, proxyAccess(member, this.host, process)]),
       ),
       notice: () => NO_NOTICE,
     };

@@ -21,7 +21,6 @@ export function proxyAccess(member: ModelMember, host: number, process: Process)
     network.isCut(host, index) ||
     network.isCut(index, host);
   const poll: SyncProxyAccess['poll'] = async (timeoutMs) => {
-    if (!proxy.isDeployed) return undefined;
     if (isSilent())
       await new Promise<void>((resolve) => void timeline.after(timeoutMs, resolve, process));
     if (!isSilent() && proxy.isListening) return proxy.report();

@@ -1,16 +1,13 @@
 import { Random } from '../../../drills/random.ts';
 import { SafetyChecks } from '../checks.ts';
-import type { ModelMember, About, World } from '../model.ts';
+import type { ModelMember, World } from '../model.ts';
 import { SimulatedMember } from '../mysql/member.ts';
 import { Lease } from './lease.ts';
 import { N, Network } from './network.ts';
 import { Timeline } from './timeline.ts';
 
-/**
- * Receives a simulation log line: its simulated time in ms, its source, its text, and optionally
- * the member that it concerns.
- */
-export type Tell = (at: number, who: string, what: string, about?: About) => void;
+/** Receives a simulation log line: its simulated time in ms, its source and its text. */
+export type Tell = (at: number, who: string, what: string) => void;
 
 /** The options of {@link newWorld}. */
 interface Given extends Pick<World, 'initialized' | 'watchStatement'> {
@@ -48,7 +45,7 @@ export function newWorld({
     lease: new Lease(hasLease),
     network: new Network(timeline, random),
     checks: new ChecksOf({ timeline, members, addresses }),
-    history: tell && { note: (who, what, about) => tell(timeline.now, who, what, about) },
+    history: tell && { note: (who, what) => tell(timeline.now, who, what) },
   };
   for (let index = 0; index < N; index += 1) members.push(new SimulatedMember(world, index));
   return world;

@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+
 /** A simulated process, which can be running, frozen or dead. */
 export interface Process {
   readonly name: string;
@@ -37,18 +39,13 @@ export const newModel = (name: string): Process => ({ ...newProcess(name), hasPr
 /** The kernel, which handles connection attempts even when no server is running. */
 export const KERNEL = newModel('kernel');
 
-/** Returns a function that drains V8's microtask queue, as Node.js does after each callback. */
-function checkpoint(): () => void {
-  process.getBuiltinModule('node:v8').setFlagsFromString('--allow-natives-syntax');
-  // oxlint-disable-next-line typescript/no-implied-eval -- the syntax is V8's alone
-  return new Function('%PerformMicrotaskCheckpoint()') as () => void;
-}
-
+setFlagsFromString('--allow-natives-syntax');
 /**
- * Runs all pending promise callbacks. This does nothing in a browser, which cannot drain microtasks
- * synchronously, so `website/live.ts` awaits them instead.
+ * Runs all pending promise callbacks now, as Node.js does after each callback. That lets a whole
+ * schedule run synchronously.
  */
-const settlePromises = typeof process === 'undefined' ? () => undefined : checkpoint();
+// oxlint-disable-next-line typescript/no-implied-eval -- the syntax is V8's alone
+const settlePromises = new Function('%PerformMicrotaskCheckpoint()') as () => void;
 
 /** The simulated clock and its event queue. Must not be stepped from a promise callback. */
 export class Timeline {
@@ -59,8 +56,6 @@ export class Timeline {
    * have to be drained after every simulation step, which is too slow.
    */
   unsettled = false;
-  /** Runs all pending promise callbacks now, which lets a whole schedule run synchronously. */
-  settle = settlePromises;
   /** Sorted by descending time, so that the next event is the last element. */
   readonly #entries: Entry[] = [];
 
@@ -93,7 +88,7 @@ export class Timeline {
     }
     this.now = entry.time;
     call();
-    if (this.unsettled || process?.hasPromises !== false) this.settle();
+    if (this.unsettled || process?.hasPromises !== false) settlePromises();
     this.unsettled = false;
     return true;
   }

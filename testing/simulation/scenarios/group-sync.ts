@@ -82,8 +82,8 @@ const RULES: readonly Scenario[] = [
     { gapMs: 1000, failovers: 0 },
   ),
   scenario(
-    'upgrade-without-proxy',
-    'R1 has no proxy yet. It loses power, and P its disk.',
+    'without-proxy',
+    'R1 has no proxy. It loses power, and P its disk.',
     [...ONLY_R1, ...POWER_CUT],
     { withoutProxy: [0, 1] },
   ),

@@ -8,7 +8,6 @@ import { OVERLOADS } from './overload.ts';
 import { RESEEDS } from './reseed.ts';
 import { REWINDS } from './rewind.ts';
 import { after, before, fault, scenario, type Scenario } from './scenario.ts';
-import { BORN_AGAIN_EMPTY, LATE_APPLIERS, SLEEPY_OPERATOR } from './site.ts';
 
 const PRIMARY_DIES: readonly Scenario[] = [
   scenario('crashed', 'P dies.', [fault({ at: 5000, kind: 'kill', target: 0, forMs: 4000 })], {
@@ -112,7 +111,15 @@ const RELAY_LOGS: readonly Scenario[] = [
       fault({ at: 6500, kind: 'outage', target: 0, forMs: 1500 }),
     ],
   ),
-  LATE_APPLIERS,
+  scenario(
+    'late-appliers',
+    'R1 and R2 lag when P dies: what they have received is applied before one is elected.',
+    [
+      fault({ at: 4000, kind: 'lag', target: 1, forMs: 12_000 }),
+      fault({ at: 4000, kind: 'lag', target: 2, forMs: 12_000 }),
+      fault({ at: 7000, kind: 'kill', target: 0, forMs: 14_000 }),
+    ],
+  ),
   scenario(
     'recovered-away-by-setting',
     'Only R1 has acknowledged some writes, and relay_log_recovery discards them unapplied when ' +
@@ -211,7 +218,21 @@ const HALF_DONE: readonly Scenario[] = [
     ],
     { operators: 2 },
   ),
-  SLEEPY_OPERATOR,
+  scenario(
+    'sleepy-operator',
+    'An operator pauses in a failover; another takes over; the first wakes and goes on.',
+    [
+      fault({ at: 5000, kind: 'kill', target: 0, forMs: 6000 }),
+      fault({
+        at: 5000,
+        on: before('INSERT INTO'),
+        kind: 'operator-pause',
+        target: 'there',
+        forMs: 14_000,
+      }),
+    ],
+    { operators: 2, lease: true, gapMs: 12_000 },
+  ),
 ];
 
 const DEMOTED: readonly Scenario[] = [
@@ -450,7 +471,17 @@ const WIPED: readonly Scenario[] = [
     fault({ at: 5000, kind: 'lose-disk', target: 0, forMs: 300 }),
     fault({ at: 12_000, kind: 'kill', target: 'primary', forMs: 3000 }),
   ]),
-  BORN_AGAIN_EMPTY,
+  scenario(
+    'born-again-empty',
+    'Two volumes are lost, the third member starts slowly; the operator remembers nothing.',
+    [
+      fault({ at: 5000, kind: 'power', target: 2, forMs: 9000 }),
+      fault({ at: 5000, kind: 'lose-disk', target: 0, forMs: 300 }),
+      fault({ at: 5000, kind: 'lose-disk', target: 1, forMs: 300 }),
+      fault({ at: 5100, kind: 'operator-kill', target: 0, forMs: 300 }),
+    ],
+    { ends: 'refused' },
+  ),
 ];
 
 const ONE_COPY_LEFT: readonly Scenario[] = [
