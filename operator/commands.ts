@@ -4,7 +4,7 @@ import { count, formatGtidSet } from '../common/gtid/set.ts';
 import type { JsonResponse, Order } from '../common/system/status-server.ts';
 import type { Context } from './act/context.ts';
 import { finishPending, verify, type Comparing } from './compare/commands.ts';
-import { checkNotHeld, discard, keep, type DataOrder } from './data-commands.ts';
+import { checkNotHeld, discard, keep, type DataCommand } from './data-commands.ts';
 import type { ControlLoop } from './loop.ts';
 import { runSwitchover, switchover } from './switchover.ts';
 
@@ -12,7 +12,7 @@ import { runSwitchover, switchover } from './switchover.ts';
  * The handlers of the administrator's commands, keyed by HTTP path.
  * @param comparing absent in the simulation, whose members have no rows
  */
-export const ordersOf = (
+export const commandsOf = (
   context: Context,
   loop: ControlLoop,
   comparing?: Comparing,
@@ -29,12 +29,12 @@ export const ordersOf = (
     [OPERATOR_API.verify]: (body: unknown) =>
       verify(comparing, Number(readText(body, 'since')) || Date.now()),
   }),
-  [OPERATOR_API.keepData]: (body) => keep(context, loop, dataOrder(context, loop, body)),
-  [OPERATOR_API.discardData]: (body) => discard(context, loop, dataOrder(context, loop, body)),
+  [OPERATOR_API.keepData]: (body) => keep(context, loop, dataCommand(context, loop, body)),
+  [OPERATOR_API.discardData]: (body) => discard(context, loop, dataCommand(context, loop, body)),
   [OPERATOR_API.failover]: (body) => failover(loop, readText(body, 'plan')),
 });
 
-const dataOrder = (context: Context, loop: ControlLoop, body: unknown): DataOrder => ({
+const dataCommand = (context: Context, loop: ControlLoop, body: unknown): DataCommand => ({
   member: readText(body, 'member'),
   isConfirmed: readText(body, 'confirm') === 'yes',
   switchover: (to) => switchover(context, loop, to),

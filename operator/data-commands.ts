@@ -17,7 +17,7 @@ import type { ControlLoop } from './loop.ts';
  * An administrator's command to keep or discard a member's unlogged data (data that is in no binary
  * log).
  */
-export interface DataOrder {
+export interface DataCommand {
   readonly member: string | undefined;
   /** If false, the command is a dry run that only describes what it would do. */
   readonly isConfirmed: boolean;
@@ -31,9 +31,9 @@ const PROGRESS = 'Follow the progress with npx holdfast status.';
 export async function keep(
   context: Context,
   loop: ControlLoop,
-  order: DataOrder,
+  command: DataCommand,
 ): Promise<JsonResponse> {
-  const { name, status } = await memberFor(context, order);
+  const { name, status } = await memberFor(context, command);
   const { members } = loop.observe();
   const others = responding(members).filter((member) => member.name !== name);
   if (others.length < members.length - 1) {
@@ -51,14 +51,14 @@ export async function keep(
     );
   }
   await checkNoUnloggedSession(context, name);
-  if (!order.isConfirmed) return { text: describeKeep(name, others) };
+  if (!command.isConfirmed) return { text: describeKeep(name, others) };
   context.journal.warn(
     'DATA_KEEP_REQUESTED',
     `An administrator chose to copy the data of ${name} to all members`,
   );
   if (isHistoryLost) await adoptData(context, name);
   else {
-    if (lastPrimary(members)?.name !== name) await order.switchover(name);
+    if (lastPrimary(members)?.name !== name) await command.switchover(name);
     await keepData(context, name);
   }
   await resume(context, loop);
@@ -86,12 +86,12 @@ function describeKeep(name: string, others: readonly ReachableMember[]): string 
 export async function discard(
   context: Context,
   loop: ControlLoop,
-  order: DataOrder,
+  command: DataCommand,
 ): Promise<JsonResponse> {
-  const { name, status } = await memberFor(context, order);
+  const { name, status } = await memberFor(context, command);
   const { members } = loop.observe();
   const isPrimary = lastPrimary(members)?.name === name;
-  if (!order.isConfirmed) {
+  if (!command.isConfirmed) {
     const first = isPrimary ? 'Another member will become the primary. ' : '';
     const cause = isHeld(status) ? `: ${status.mark.cause}` : '';
     const isKeeping =
@@ -110,7 +110,7 @@ export async function discard(
     'DATA_DISCARD_REQUESTED',
     `An administrator chose to discard the data of ${name}`,
   );
-  if (isPrimary) await order.switchover(undefined);
+  if (isPrimary) await command.switchover(undefined);
   await discardData(context, name);
   await resume(context, loop);
   return { text: `${name} will be re-seeded as soon as that is safe. ${PROGRESS}` };
@@ -125,7 +125,7 @@ async function resume({ watch }: Context, loop: ControlLoop): Promise<void> {
 
 async function memberFor(
   { watch, locks, platform }: Context,
-  { member }: DataOrder,
+  { member }: DataCommand,
 ): Promise<ReachableMember> {
   const names = platform.members.map(({ name }) => name);
   if (member === undefined || !names.includes(member)) {

@@ -79,7 +79,7 @@ export class ControlLoop {
     const maintenance = locks.needCare ? locks.maintain() : undefined;
     if (!locks.leads) await maintenance;
     if (locks.leads && !platform.paused() && this.#changes === 0) this.repairs.adoptClones();
-    const observation = await this.#lookTwice(this.observe());
+    const observation = await this.#repollReplicas(this.observe());
     const decision = decide(observation);
     this.#record(decision);
     if (this.#changes === 0)
@@ -104,7 +104,7 @@ export class ControlLoop {
    * Polls the replicas again if the primary does not respond. The replicas' last status may predate
    * the primary's failure, and so is too old for a failover decision.
    */
-  async #lookTwice(observation: ClusterObservation): Promise<ClusterObservation> {
+  async #repollReplicas(observation: ClusterObservation): Promise<ClusterObservation> {
     const primary = lastPrimary(observation.members);
     if (primary?.contact.kind !== 'silent') return observation;
     // Do not poll the replicas again while the primary's response timeout is still running

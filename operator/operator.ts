@@ -9,14 +9,14 @@ import { USERS } from '../common/names.ts';
 import { statusServer, type Page } from '../common/system/status-server.ts';
 import type { Context } from './act/context.ts';
 import { assemble } from './assemble.ts';
-import { ordersOf } from './commands.ts';
+import { commandsOf } from './commands.ts';
 import type { Comparing } from './compare/commands.ts';
 import { Comparer } from './compare/comparer.ts';
 import { Eligibility } from './compare/participants.ts';
 import { comparisonView } from './compare/view.ts';
 import { Diagnostics } from './diagnose/diagnostics.ts';
-import { killOrder } from './diagnose/kill.ts';
-import { locksOrder } from './diagnose/locks.ts';
+import { killCommand } from './diagnose/kill.ts';
+import { locksCommand } from './diagnose/locks.ts';
 import { ExpiryMonitor } from './expiry/monitor.ts';
 import { accountPasswords, type Source } from './expiry/sources.ts';
 import { OperatorHistory, type HistoryAccess } from './history/history.ts';
@@ -126,10 +126,10 @@ export function startOperator({ name, host, log, warmUpSeconds = 0 }: OperatorOp
   const server = statusServer({
     pages: pagesOf({ name, host }, metrics, { ...parts, hold }),
     orders: {
-      ...ordersOf(context, loop, parts),
-      [OPERATOR_API.kill]: killOrder(context, access),
+      ...commandsOf(context, loop, parts),
+      [OPERATOR_API.kill]: killCommand(context, access),
       [OPERATOR_API.releaseEvents]: hold.release,
-      [OPERATOR_API.locks]: locksOrder(platform.members, access),
+      [OPERATOR_API.locks]: locksCommand(platform.members, access),
     },
     token: operatorToken(passwords.operator),
   });

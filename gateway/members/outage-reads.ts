@@ -28,22 +28,22 @@ const NO_WRITES: Primary['writes'] = { use: refuse, run: refuse };
  * Whether a `Primary` object represents a replica that serves reads while there is no primary. Such
  * an object has the last primary's epoch and server UUID, but the replica's connection pool.
  */
-export const isStandIn = ({ writes }: Primary): boolean => writes === NO_WRITES;
+export const isOutageReplica = ({ writes }: Primary): boolean => writes === NO_WRITES;
 
 /**
- * Tracks the stand-ins: replicas that serve reads while there is no primary. A replica qualifies
+ * Tracks the replicas that serve reads while there is no primary. A replica qualifies
  * only if it has applied the last known promotion (epoch). Other replicas might have data that a
  * failover could undo. Each replica reports its own staleness, so the gateway need not have polled
  * it before the outage.
  */
-export class StandIns {
+export class OutageReplicas {
   readonly #topology: Topology;
   readonly #maxAgeMs: () => number;
   /**
    * The replicas that can serve reads, by member name. `at` is when the replica was last known to
    * be up to date, in `performance.now()` time.
    */
-  readonly #known = new Map<string, { readonly standIn: Primary; readonly at: number }>();
+  readonly #known = new Map<string, { readonly replica: Primary; readonly at: number }>();
   #turn = 0;
 
   constructor(topology: Topology, maxAgeMs: () => number) {
@@ -106,7 +106,7 @@ export class StandIns {
     return this.#candidates().flatMap(({ member }) => {
       const known = this.#known.get(member.name);
       return known !== undefined && performance.now() - known.at < this.#maxAgeMs()
-        ? [known.standIn]
+        ? [known.replica]
         : [];
     });
   }
@@ -127,7 +127,7 @@ export class StandIns {
     // erases the replica's last heartbeat time, so a later poll can overestimate the staleness.
     const earlier = this.#known.get(pool.member.name)?.at ?? -Infinity;
     this.#known.set(pool.member.name, {
-      standIn: { epoch, serverUuid, pool, writes: NO_WRITES },
+      replica: { epoch, serverUuid, pool, writes: NO_WRITES },
       at: Math.max(earlier, seenCurrentAt, ageMs >= 0 ? queriedAt - ageMs : -Infinity),
     });
   }

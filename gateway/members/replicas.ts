@@ -8,7 +8,7 @@ import {
 } from '../../common/gtid/set.ts';
 import type { Member, MemberPool } from '../../common/mysql-client/connections/connections.ts';
 import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
-import { StandIns } from './outage-reads.ts';
+import { OutageReplicas } from './outage-reads.ts';
 
 const POLL_MS = 250;
 const QUERY = { deadlineMs: 1500 };
@@ -41,7 +41,7 @@ interface Position {
  * not lag. While there is no primary, they are the replicas whose data is recent enough.
  */
 export class FreshReplicas {
-  readonly standIns: StandIns;
+  readonly outageReplicas: OutageReplicas;
   readonly #topology: Topology;
   readonly #positions = new Map<string, Position>();
   /** When each member last announced its restart. */
@@ -55,7 +55,7 @@ export class FreshReplicas {
 
   constructor(topology: Topology, staleReadMs: () => number) {
     this.#topology = topology;
-    this.standIns = new StandIns(topology, staleReadMs);
+    this.outageReplicas = new OutageReplicas(topology, staleReadMs);
     topology.onChange(() => {
       const primary = topology.primary() ?? this.#primary;
       if (primary === this.#primary) return;
@@ -85,7 +85,7 @@ export class FreshReplicas {
   }
 
   has(member: Member): boolean {
-    return this.#isFresh(member) || this.standIns.has(member);
+    return this.#isFresh(member) || this.outageReplicas.has(member);
   }
 
   /** Whether a replica is about to restart, and therefore gets no new readers. */
@@ -95,10 +95,10 @@ export class FreshReplicas {
 
   /**
    * While a read-only session runs a statement on a member, watches whether that member freezes.
-   * Also keeps polling the replicas during that time. See {@link StandIns.watch}.
+   * Also keeps polling the replicas during that time. See {@link OutageReplicas.watch}.
    */
   watch(member: () => Member, leave: () => void): Disposable {
-    return this.standIns.watch(() => {
+    return this.outageReplicas.watch(() => {
       void this.use();
       return member();
     }, leave);
@@ -112,7 +112,7 @@ export class FreshReplicas {
   }
 
   get exist(): boolean {
-    return this.#fresh().length > 0 || this.standIns.exist;
+    return this.#fresh().length > 0 || this.outageReplicas.exist;
   }
 
   #currentAt({ name }: Member): number {
@@ -135,7 +135,7 @@ export class FreshReplicas {
       // Ignore errors. After a failed poll, a replica's recorded position is not updated, so the
       // replica soon counts as lagging.
       await this.#poll().catch(() => undefined);
-      await this.standIns.poll((member) => this.#currentAt(member));
+      await this.outageReplicas.poll((member) => this.#currentAt(member));
     };
     await (this.#firstPoll = poll());
     this.#firstPoll = undefined;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
-import { ordersOf } from '../../operator/commands.ts';
+import { commandsOf } from '../../operator/commands.ts';
 import { primaryOf, textsOf } from '../../testing/harness/cluster.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { run } from './queries.ts';
@@ -15,7 +15,7 @@ const ENDLESS =
   Array.from({ length: 9 }, (_, index) => `${DIGITS} d${index}`).join(', ');
 
 const switchover = async (body: object) =>
-  await ordersOf(bed.operator.context, bed.operator.loop)[OPERATOR_API.switchover]?.(body);
+  await commandsOf(bed.operator.context, bed.operator.loop)[OPERATOR_API.switchover]?.(body);
 
 /** Runs a change, and reports the slowest write of another client meanwhile. */
 async function reportPause(t: TestContext, change: () => Promise<unknown>): Promise<void> {

@@ -4,7 +4,7 @@ import type { Context } from './context.ts';
 import { drain } from './drain.ts';
 import { elect } from './elect.ts';
 import { fence } from './fence.ts';
-import { look } from './poll-quorum.ts';
+import { pollQuorum } from './poll-quorum.ts';
 import { prepare } from './prepare.ts';
 import { promote } from './promote.ts';
 import type { Promotion } from './promotion.ts';
@@ -21,7 +21,7 @@ export async function failover(unprepared: Context, decided: Failover): Promise<
   const began = context.clock.now();
   void alertClients(context, decided);
   const plan = await drain(context, decided);
-  const responding = await look(context, plan);
+  const responding = await pollQuorum(context, plan);
   const fenced = await fence(context, plan, responding);
   const winner = await elect(context, plan, fenced);
   await promote(context, winner, fenced.leasesExpireAt);

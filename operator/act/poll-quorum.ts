@@ -13,7 +13,10 @@ const STATUS_TIMEOUT_MS = 500;
  * @returns the members that responded
  * @throws RefusedError when too few members respond
  */
-export async function look(context: Context, plan: Failover): Promise<readonly ReachableMember[]> {
+export async function pollQuorum(
+  context: Context,
+  plan: Failover,
+): Promise<readonly ReachableMember[]> {
   const { from, fence, accept } = plan;
   const names = plan.drain && from !== undefined ? [...fence, from] : fence;
   const members = context.watch.known();

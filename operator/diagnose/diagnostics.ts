@@ -6,7 +6,7 @@ import { pollMember, type Access } from '../mysql/poller.ts';
 import { errnoOf, type AdminSession } from '../mysql/session.ts';
 import { freeBytesOf, spaceOf } from '../mysql/status/disk-space.ts';
 import { unknownPosition } from '../volumes/purger.ts';
-import { VolumeKeeper } from '../volumes/reconciler.ts';
+import { VolumeReconciler } from '../volumes/reconciler.ts';
 import { applyingIn } from './applying.ts';
 import { blameFullDisks, suspectsIn, type Blocker } from './blockers.ts';
 import type { Diagnosis, MemberDiagnosis } from './diagnosis.ts';
@@ -41,7 +41,7 @@ interface Sampled {
 /**
  * Finds blocked writes, replication lag, slow appliers and slow syncs. The findings are only
  * reported, and no decision of the control loop depends on them. Sampling continues during a
- * failover and while the operator is paused. Each sample also gives the member's volume keeper
+ * failover and while the operator is paused. Each sample also gives the member's volume reconciler
  * the free space.
  */
 export class Diagnostics {
@@ -49,7 +49,7 @@ export class Diagnostics {
   readonly #history = new PrimaryHistory();
   readonly #sampled = new Map<string, Sampled>();
   readonly #syncs: ReadonlyMap<string, SyncHistory>;
-  readonly #volumes: ReadonlyMap<string, VolumeKeeper>;
+  readonly #volumes: ReadonlyMap<string, VolumeReconciler>;
   readonly #denied = new Set<string>();
   /** The members whose long silence has been recorded. */
   readonly #silent = new Set<string>();
@@ -59,7 +59,10 @@ export class Diagnostics {
     this.#syncs = new Map(context.platform.members.map(({ name }) => [name, new SyncHistory()]));
     const archive = unknownPosition();
     this.#volumes = new Map(
-      context.platform.members.map((one) => [one.name, new VolumeKeeper(context, one, archive)]),
+      context.platform.members.map((one) => [
+        one.name,
+        new VolumeReconciler(context, one, archive),
+      ]),
     );
   }
 

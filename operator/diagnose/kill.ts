@@ -12,7 +12,7 @@ const DEADLINE_MS = 5000;
  * lose an acknowledged write: if the session is in a commit, its client is never told that the
  * commit succeeded.
  */
-export const killOrder =
+export const killCommand =
   (context: Context, access: Access): Order =>
   async (body) => {
     const {

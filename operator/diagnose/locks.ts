@@ -36,7 +36,7 @@ async function locksOn(member: MemberAddress, access: Access): Promise<MemberLoc
 }
 
 /** Reads every member for `holdfast sessions`, on connections that the control loop does not use. */
-export const locksOrder =
+export const locksCommand =
   (members: readonly MemberAddress[], access: Access): Order =>
   async () => ({
     text: 'The transactions and locks of each member.',

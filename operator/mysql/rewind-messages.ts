@@ -1,7 +1,7 @@
 import { decodeHead } from '../../common/binlog/transaction-head.ts';
 import { KILL_REQUEST_FILE } from '../../common/mysql/kill-request.ts';
 import { USERS } from '../../common/names.ts';
-import type { BinlogTail, RewindOrder } from '../decide/repair/rewind.ts';
+import type { BinlogTail, RewindCommand } from '../decide/repair/rewind.ts';
 import type { MemberControl } from './control.ts';
 
 /*
@@ -20,7 +20,7 @@ export const REQUESTS_STATEMENT = `SELECT CONVERT(VARIABLE_VALUE USING ascii) AS
   FROM performance_schema.threads JOIN performance_schema.user_variables_by_thread USING (THREAD_ID)
   WHERE PROCESSLIST_USER = '${USERS.supervisor}' AND VARIABLE_NAME = 'holdfast_rewind_request'`;
 
-export const ORDER_STATEMENT = 'SET @holdfast_rewind_order = ?';
+export const COMMAND_STATEMENT = 'SET @holdfast_rewind_order = ?';
 
 /**
  * Creates the marker file that tells mysqld's supervisor to kill mysqld. A kill is needed because
@@ -56,17 +56,17 @@ export async function readRequests(primary: MemberControl): Promise<readonly Rew
   return rows.map(({ request }) => parseRequest(String(request)));
 }
 
-function wordFor(order: RewindOrder): string {
-  if (order.kind === 'read')
-    return order.transactions.map(({ offset, headBytes }) => `${offset}+${headBytes}`).join(',');
-  if (order.kind !== 'cut') return order.kind;
-  return order.isUuidReusable === true ? `reusable ${order.offset}` : String(order.offset);
+function wordFor(command: RewindCommand): string {
+  if (command.kind === 'read')
+    return command.transactions.map(({ offset, headBytes }) => `${offset}+${headBytes}`).join(',');
+  if (command.kind !== 'cut') return command.kind;
+  return command.isUuidReusable === true ? `reusable ${command.offset}` : String(command.offset);
 }
 
-export async function sendOrder(
+export async function sendCommand(
   primary: MemberControl,
   { id }: RewindRequest,
-  order: RewindOrder,
+  command: RewindCommand,
 ): Promise<void> {
-  await primary.run(ORDER_STATEMENT, undefined, [`${id} ${wordFor(order)}`]);
+  await primary.run(COMMAND_STATEMENT, undefined, [`${id} ${wordFor(command)}`]);
 }

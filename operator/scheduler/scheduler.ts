@@ -64,22 +64,24 @@ export function keepEventsRunning(
   access: Access,
   signal: AbortSignal,
 ): EventHold {
-  const keepers: EventKeeper[] = [];
+  const reconcilers: EventReconciler[] = [];
   for (const member of context.platform.members) {
-    const keeper = new EventKeeper(context, loop, member.name, () => adminSession(access, member));
-    keepers.push(keeper);
+    const reconciler = new EventReconciler(context, loop, member.name, () =>
+      adminSession(access, member),
+    );
+    reconcilers.push(reconciler);
     void pollMember(access, member, {
       signal,
-      poll: (session) => keeper.reconcile(session).then(() => POLL_MS),
-      failed: (error) => keeper.report(error),
-      isResting: () => keeper.isResting,
+      poll: (session) => reconciler.reconcile(session).then(() => POLL_MS),
+      failed: (error) => reconciler.report(error),
+      isResting: () => reconciler.isResting,
     });
   }
   return {
-    isHeld: () => keepers.some(({ isHolding }) => isHolding),
+    isHeld: () => reconcilers.some(({ isHolding }) => isHolding),
     release: async () => {
       const request: Release = {};
-      for (const keeper of keepers) keeper.releases.add(request);
+      for (const reconciler of reconcilers) reconciler.releases.add(request);
       const wait = { what: 'Releasing scheduled events', timeoutMs: RELEASE_MS };
       try {
         return { text: await until(wait, () => request.outcome) };
@@ -89,7 +91,7 @@ export function keepEventsRunning(
           { cause },
         );
       } finally {
-        for (const keeper of keepers) keeper.releases.delete(request);
+        for (const reconciler of reconcilers) reconciler.releases.delete(request);
       }
     },
   };
@@ -101,8 +103,8 @@ export function keepEventsRunning(
  * restored from that table on the next primary. Changes that were too recent to be recorded are
  * looked up in the new primary's binary logs.
  */
-class EventKeeper {
-  /** The pending requests to end a hold, which the primary's keeper answers. */
+class EventReconciler {
+  /** The pending requests to end a hold, which the primary's reconciler answers. */
   readonly releases = new Set<Release>();
   readonly #context: Context;
   readonly #loop: ControlLoop;

@@ -20,7 +20,7 @@ import {
 } from '../../testing/harness/cluster.ts';
 import type { TestMember } from '../../testing/harness/servers.ts';
 import { slowTest } from '../../testing/tiers.ts';
-import { ordersOf } from '../commands.ts';
+import { commandsOf } from '../commands.ts';
 import { lastPrimary } from '../decide/roles.ts';
 import { sameEverywhere, startLoad } from './load.ts';
 import { asRoot, clientAsRoot, valueOnEach } from './root.ts';
@@ -38,7 +38,7 @@ const primary = (): TestMember =>
   cluster.member(lastPrimary(operator.loop.observe().members)?.name ?? '');
 const replica = (index: 0 | 1 = 0): TestMember => replicas(primary())[index];
 const order = async (path: string, body: object): Promise<string> =>
-  (await ordersOf(operator.context, operator.loop)[path]?.(body))?.text ?? '';
+  (await commandsOf(operator.context, operator.loop)[path]?.(body))?.text ?? '';
 const decideOn = (verb: 'keep' | 'discard', { name }: TestMember): Promise<string> =>
   order(`/data/${verb}`, { member: name, confirm: 'yes' });
 const everywhere = (sql: string): Promise<unknown[]> => valueOnEach(cluster.members, sql);

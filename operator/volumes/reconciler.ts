@@ -32,7 +32,7 @@ const MEASURE = { everyMs: 300_000, leastMs: 5000, share: 1 / 100 };
  * Keeps free space on one member's volume, and reports what uses it. It sends no statement while a
  * quarter of the volume is free.
  */
-export class VolumeKeeper {
+export class VolumeReconciler {
   readonly #context: Context;
   readonly #member: MemberAddress;
   readonly #purger: Purger;

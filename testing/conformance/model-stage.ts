@@ -4,9 +4,9 @@ import type { AdminSession } from '../../operator/mysql/session.ts';
 import { SafetyChecks } from '../simulation/checks.ts';
 import { HOST } from '../simulation/environment/network.ts';
 import { clockOf, NO_TALLY } from '../simulation/environment/operators.ts';
-import { newWorld } from '../simulation/environment/simulated-system.ts';
+import { newSystem } from '../simulation/environment/simulated-system.ts';
 import { newProcess } from '../simulation/environment/timeline.ts';
-import type { ModelMember, World, Mysqld } from '../simulation/model.ts';
+import type { ModelMember, SimulatedSystem, Mysqld } from '../simulation/model.ts';
 import { emptyDisk } from '../simulation/mysql/disk.ts';
 import { simulatedSessions } from '../simulation/mysql/session.ts';
 import { statusOf } from '../simulation/mysql/status-row.ts';
@@ -24,27 +24,27 @@ export class ModelStage implements Stage {
   readonly serviceLogin = { user: USERS.service, password: '' };
   readonly writeStatement = 'WRITE';
   readonly waiting: AdminSession[] = [];
-  readonly #world: World;
+  readonly #system: SimulatedSystem;
 
   constructor(seed: number) {
-    this.#world = newWorld({
+    this.#system = newSystem({
       seed,
       hasLease: false,
       ChecksOf: NoChecks,
       initialized: true,
       watchStatement: () => undefined,
     });
-    for (const member of this.#world.members) {
+    for (const member of this.#system.members) {
       member.rewinds = false;
       member.startSoon();
     }
     const process = newProcess('conformance');
-    this.open = simulatedSessions(this.#world, { process, host: HOST.operators });
+    this.open = simulatedSessions(this.#system, { process, host: HOST.operators });
     this.context = assemble({
-      platform: platformOf(this.#world.addresses),
+      platform: platformOf(this.#system.addresses),
       login: { user: USERS.operator, password: '' },
       replicationPassword: '',
-      clock: clockOf(this.#world, process),
+      clock: clockOf(this.#system, process),
       tally: NO_TALLY,
       open: this.open,
       listen: () => undefined,
@@ -54,9 +54,9 @@ export class ModelStage implements Stage {
   readonly kill = (member: number): Promise<void> =>
     Promise.resolve(this.#member(member).end('process'));
   readonly freeze = (member: number): Promise<void> =>
-    Promise.resolve(this.#world.timeline.pause(this.#running(member).process));
+    Promise.resolve(this.#system.timeline.pause(this.#running(member).process));
   readonly thaw = (member: number): Promise<void> =>
-    Promise.resolve(this.#world.timeline.resume(this.#running(member).process));
+    Promise.resolve(this.#system.timeline.resume(this.#running(member).process));
   readonly purge = (member: number): Promise<void> =>
     Promise.resolve(this.#member(member).purgeAll());
   readonly wipe = (member: number): Promise<void> => {
@@ -77,7 +77,7 @@ export class ModelStage implements Stage {
 
   /** Advances simulated time. */
   pass(ms: number): void {
-    const { timeline } = this.#world;
+    const { timeline } = this.#system;
     const until = timeline.now + ms;
     while (timeline.step(until));
   }
@@ -87,7 +87,7 @@ export class ModelStage implements Stage {
    * promise callback.
    */
   finish<T>(task: () => Promise<T>): T {
-    const { timeline } = this.#world;
+    const { timeline } = this.#system;
     const state: { result?: { readonly value: T } | { readonly error: unknown } } = {};
     // Start the task from a simulated timer instead of calling it directly. After each timer,
     // `timeline.step()` runs pending promise callbacks, which the task needs in order to advance.
@@ -110,7 +110,7 @@ export class ModelStage implements Stage {
   }
 
   #member(index: number): ModelMember {
-    const member = this.#world.members[index];
+    const member = this.#system.members[index];
     if (member === undefined) throw new Error(`There is no simulated member ${index}.`);
     return member;
   }

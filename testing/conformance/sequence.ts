@@ -67,7 +67,7 @@ async function compare(real: RealStage, { seed, count, states }: Sequence): Prom
   await Promise.all([realViewer.begin(), modelViewer.begin()]);
   const random = new Random(seed, 7);
   const [commands, lines]: [Command[], string[]] = [[], []];
-  let views: readonly View[] = await modelViewer.look();
+  let views: readonly View[] = await modelViewer.poll();
   let difference = await untilSame(views, realViewer);
   for (let number = 1; number <= count && difference === undefined; number += 1) {
     const command = nextCommand(random, { states, seed, number, views });
@@ -77,7 +77,7 @@ async function compare(real: RealStage, { seed, count, states }: Sequence): Prom
       perform(real, command),
     ]);
     lines.push(`${String(number).padStart(3)}  ${describeCommand(command)}: ${seen}`);
-    views = await modelViewer.look();
+    views = await modelViewer.poll();
     difference = await untilSame(views, realViewer);
     // On a busy machine, a command can time out on real MySQL and still succeed. So ignore the
     // timeout if the real members end up in the same state as the model.
@@ -103,7 +103,7 @@ function simulate(model: ModelStage, command: Command): string {
 async function untilSame(views: readonly View[], viewer: Viewer): Promise<string | undefined> {
   const until = performance.now() + SAME_MS;
   for (;;) {
-    const real = await viewer.look();
+    const real = await viewer.poll();
     const different = views.flatMap((view, index) =>
       view.text === real[index]?.text
         ? []

@@ -67,7 +67,7 @@ export class Viewer {
     this.#before = union(...all.map((raw) => parseGtidSet(raw?.executed ?? '')));
   }
 
-  async look(): Promise<readonly View[]> {
+  async poll(): Promise<readonly View[]> {
     const all = await Promise.all([0, 1, 2].map((index) => this.#stage.status(index)));
     all.forEach((raw, index) => this.#learn(raw, index));
     return all.map((raw) => (raw === undefined ? DOWN : this.#view(raw)));

@@ -14,7 +14,7 @@ import { freePorts } from '../../drills/harness/ports.ts';
 import { connectSql } from '../../drills/harness/sql.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { gatewayOf as indexOf } from '../../gateway/listener/connection-id.ts';
-import { ordersOf } from '../../operator/commands.ts';
+import { commandsOf } from '../../operator/commands.ts';
 import type { Operator } from '../../operator/operator.ts';
 import { configureGateway } from '../../platform/local/gateway/settings.ts';
 import { anotherPrimary, startCluster, waitUntilHealthy, type TestCluster } from './cluster.ts';
@@ -181,14 +181,14 @@ export class GatewayBed {
   async switchover(justBefore?: () => void): Promise<void> {
     await this.primary();
     justBefore?.();
-    await ordersOf(this.operator.context, this.operator.loop)[OPERATOR_API.switchover]?.({});
+    await commandsOf(this.operator.context, this.operator.loop)[OPERATOR_API.switchover]?.({});
   }
 
   /** A switchover that interrupts long writers. */
   async forceSwitchover(): Promise<void> {
     await this.primary();
-    const orders = ordersOf(this.operator.context, this.operator.loop);
-    await orders[OPERATOR_API.switchover]?.({ force: 'yes' });
+    const commands = commandsOf(this.operator.context, this.operator.loop);
+    await commands[OPERATOR_API.switchover]?.({ force: 'yes' });
   }
 
   async stop(): Promise<void> {

@@ -106,7 +106,7 @@ const FENCES: readonly Mutant[] = [
     edits: [act('fence', '  await control.fence(member.status);\n', '')],
   },
   {
-    name: 'fence-without-look',
+    name: 'fence-without-poll',
     scenario: 'errant-donor',
     rule: 'The quorum is checked before any member is fenced.',
     edits: [

@@ -25,11 +25,11 @@ export const REWIND_MUTANTS = [
     edits: [decision('witnesses.length < quorum(members.length) || isHalfDone(members)', 'false')],
   },
   {
-    name: 'rewind-without-order',
+    name: 'rewind-without-command',
     scenario: 'forgotten-by-all',
     rule: 'Without a later primary, a member starts with its whole log.',
     edits: [
-      script('WAIT_MS.order)) return this.end();', 'WAIT_MS.order)) return this.#obey(from);'),
+      script('WAIT_MS.command)) return this.end();', 'WAIT_MS.command)) return this.#obey(from);'),
     ],
   },
   {
@@ -83,6 +83,6 @@ export const REWIND_MUTANTS = [
     name: 'rewind-decided-by-script',
     scenario: 'wrong-cut',
     rule: 'The script cuts only where the operator says.',
-    edits: [script('Number(order) / BYTES', 'from')],
+    edits: [script('Number(command) / BYTES', 'from')],
   },
 ];

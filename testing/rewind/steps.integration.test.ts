@@ -293,7 +293,7 @@ slowTest(
       return events.includes('waits');
     };
     await within(30_000, 'a start without a wait', async () => !(await waits()));
-    assert.ok(await waits('order_wait_s=3600'), 'a lag shorter than the wait');
+    assert.ok(await waits('command_wait_s=3600'), 'a lag shorter than the wait');
     await others[0].run("START REPLICA IO_THREAD FOR CHANNEL ''");
     assert.ok(await waits(), 'a replica that is not fenced');
     await others[0].run("STOP REPLICA IO_THREAD FOR CHANNEL ''");

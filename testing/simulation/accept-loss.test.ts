@@ -10,7 +10,7 @@ function frozenUntil(isDue: (simulation: Simulation) => boolean) {
     fault({ at: 5000, kind: 'freeze', target: 1, forMs: 22_000 }),
   ];
   const simulation = new Simulation(scheduleOf(faults), undefined);
-  const { timeline } = simulation.world;
+  const { timeline } = simulation.system;
   while (timeline.step(5000));
   while (!isDue(simulation) && timeline.step(25_000));
   return simulation;
@@ -19,11 +19,11 @@ function frozenUntil(isDue: (simulation: Simulation) => boolean) {
 test('a forced failover succeeds even if the locks on the frozen members time out meanwhile', () =>
   outside(() => {
     const { now: lostAt } = frozenUntil(({ operators }) => !operators[0]?.context?.locks.leads)
-      .world.timeline;
-    const { world, operators } = frozenUntil(() => true);
+      .system.timeline;
+    const { system, operators } = frozenUntil(() => true);
     const [operator = assert.fail()] = operators;
-    world.checks.lossAccepted = true;
-    world.timeline.after(lostAt - 10 - world.timeline.now, () => operator.acceptLoss());
-    while (world.timeline.step(lostAt + 5000));
-    assert.equal(world.members[2]?.mysqld?.isOpen, true);
+    system.checks.lossAccepted = true;
+    system.timeline.after(lostAt - 10 - system.timeline.now, () => operator.acceptLoss());
+    while (system.timeline.step(lostAt + 5000));
+    assert.equal(system.members[2]?.mysqld?.isOpen, true);
   }));

@@ -1,7 +1,7 @@
 import { acknowledgments, quorum } from '../../common/mysql/members.ts';
 import { FENCED_HOST } from '../../common/names.ts';
 import { N } from './environment/network.ts';
-import type { ModelMember, World, HungCommit, Checks } from './model.ts';
+import type { ModelMember, SimulatedSystem, HungCommit, Checks } from './model.ts';
 import { lateWrite, promisedBy } from './mysql/disk.ts';
 import { type Row, type Transaction, copies, countOf, describe } from './mysql/transaction.ts';
 import { Violation, type Rule } from './violation.ts';
@@ -41,10 +41,10 @@ export class SafetyChecks implements Checks {
    * member later means that the member's data was replaced.
    */
   #newestUuid = '';
-  readonly #world: Pick<World, 'timeline' | 'members' | 'addresses'>;
+  readonly #system: Pick<SimulatedSystem, 'timeline' | 'members' | 'addresses'>;
 
-  constructor(world: Pick<World, 'timeline' | 'members' | 'addresses'>) {
-    this.#world = world;
+  constructor(system: Pick<SimulatedSystem, 'timeline' | 'members' | 'addresses'>) {
+    this.#system = system;
   }
 
   /** Fails the run with a violation. The conformance test overrides this to disable the checks. */
@@ -56,7 +56,7 @@ export class SafetyChecks implements Checks {
     const isOpen = member.mysqld?.isOpen === true;
     if (isOpen && !this.#open.has(member)) this.#opened(member);
     if (!isOpen) this.#open.delete(member);
-    const voices = this.#world.members.filter((one) => this.#canAcknowledge(one));
+    const voices = this.#system.members.filter((one) => this.#canAcknowledge(one));
     if (voices.length > 1)
       this.broken(
         'at most one primary acknowledges',
@@ -66,7 +66,7 @@ export class SafetyChecks implements Checks {
 
   #canAcknowledge({ mysqld, index }: ModelMember): boolean {
     if (mysqld?.isOpen !== true) return false;
-    const { members, addresses } = this.#world;
+    const { members, addresses } = this.#system;
     const host = addresses[index]?.host;
     return (
       !mysqld.source ||
@@ -171,7 +171,7 @@ export class SafetyChecks implements Checks {
     const { lostAt = -Infinity } = transaction;
     return (
       promisedCopies(transaction, except) +
-      Number(this.#world.timeline.now - lostAt < ON_THE_WAY_MS)
+      Number(this.#system.timeline.now - lostAt < ON_THE_WAY_MS)
     );
   }
 
@@ -198,12 +198,12 @@ export class SafetyChecks implements Checks {
   }
 
   newEpoch(member: ModelMember, { epoch }: Row): void {
-    const { members, addresses } = this.#world;
+    const { members, addresses } = this.#system;
     const held = members.filter((one) => {
       const { disk } = one;
       // Count a member that has just lost its disk as fenced. The member is down, so it cannot
       // acknowledge the old primary's writes. Any record that it was fenced was lost with the disk.
-      if (this.#world.timeline.now - one.lostDiskAt < ROW_MS && one.mysqld === undefined)
+      if (this.#system.timeline.now - one.lostDiskAt < ROW_MS && one.mysqld === undefined)
         return true;
       return (
         promisedBy(disk) >= epoch &&
@@ -307,7 +307,7 @@ export class SafetyChecks implements Checks {
   }
 
   wiped(victim: ModelMember): void {
-    const others = this.#world.members.filter((one) => one !== victim);
+    const others = this.#system.members.filter((one) => one !== victim);
     const rare = this.kept.find(
       (one) =>
         this.#copiesWhenAcknowledged(one, victim.bit) < COPIES &&

@@ -16,7 +16,7 @@ import type { Row, Transaction } from './mysql/transaction.ts';
  */
 
 /** The complete state of one simulation run. */
-export interface World {
+export interface SimulatedSystem {
   readonly timeline: Timeline;
   readonly network: Network;
   /** The random source for latencies and durations. */
@@ -80,7 +80,7 @@ export interface ModelMember {
   getsIncomplete: boolean;
   /** Whether the member's data has been deleted or is being replaced by CLONE. */
   cloning: boolean;
-  readonly world: World;
+  readonly system: SimulatedSystem;
   readonly bit: number;
   /** Whether mysqld runs, frozen or not. */
   readonly isUp: boolean;
@@ -218,7 +218,7 @@ export interface Mysqld {
   /** The running CLONE into this server. `givesCopy` is the running CLONE from this server. */
   receivesCopy: Copy | undefined;
   givesCopy: Copy | undefined;
-  readonly world: World;
+  readonly system: SimulatedSystem;
   /** Whether clients can write. */
   readonly isOpen: boolean;
   open(session: Omit<ServerSession, 'id'>): ServerSession;

@@ -6,9 +6,9 @@ import { Clients } from './environment/clients.ts';
 import { Faults } from './environment/faults.ts';
 import { startGateways } from './environment/gateways.ts';
 import { N } from './environment/network.ts';
-import { OperatorHost } from './environment/operators.ts';
-import { newWorld, type Tell } from './environment/simulated-system.ts';
-import type { ModelMember, World } from './model.ts';
+import { SimulatedOperator } from './environment/operators.ts';
+import { newSystem, type Tell } from './environment/simulated-system.ts';
+import type { ModelMember, SimulatedSystem } from './model.ts';
 import { isRejected } from './mysql/applier.ts';
 import { type Disk, lateWrite } from './mysql/disk.ts';
 import { describe, type Transaction } from './mysql/transaction.ts';
@@ -64,7 +64,7 @@ export function run(schedule: Schedule, tell?: Tell): Outcome {
     return simulation.outcome({
       rule: error.rule,
       message: error.message,
-      at: simulation.world.timeline.now,
+      at: simulation.system.timeline.now,
     });
   }
 }
@@ -90,7 +90,7 @@ const STARTED_MS = 2000;
 function configureDurability(member: ModelMember, { durability }: Schedule): void {
   if (durability === undefined) return;
   member.durability = durability === 'to-received' ? 'synced' : 'received';
-  member.world.timeline.after(STARTED_MS, () => {
+  member.system.timeline.after(STARTED_MS, () => {
     member.durability = durability === 'to-synced' ? 'synced' : 'received';
   });
 }
@@ -108,11 +108,11 @@ function hasIntendedRoute({ mysqld, disk, isForgetful, proxy }: ModelMember): bo
   );
 }
 
-/** One simulation run: the world, with its operators, clients and faults. */
+/** One simulation run: the system, with its operators, clients and faults. */
 export class Simulation {
-  readonly world: World;
+  readonly system: SimulatedSystem;
   readonly clients: Clients;
-  readonly operators: readonly OperatorHost[];
+  readonly operators: readonly SimulatedOperator[];
   readonly #faults: Faults;
   readonly #gapMs: number;
   readonly #failovers: number;
@@ -128,7 +128,7 @@ export class Simulation {
     this.#failovers = schedule.failovers ?? Infinity;
     const { seed, lease, clones = Infinity } = schedule;
     let cloned = 0;
-    this.world = newWorld({
+    this.system = newSystem({
       seed,
       hasLease: lease,
       tell,
@@ -139,7 +139,7 @@ export class Simulation {
         this.#faults.statement(member, session.toPeer.to, sql);
       },
     });
-    const { timeline, random, members } = this.world;
+    const { timeline, random, members } = this.system;
     for (const member of members) {
       member.isForgetful = member.index === schedule.forgetful;
       if (schedule.older?.includes(member.index) === true) member.version = '8.4.2';
@@ -152,37 +152,37 @@ export class Simulation {
     }
     const operators = Array.from(
       { length: schedule.operators },
-      (_, index) => new OperatorHost(this.world, index),
+      (_, index) => new SimulatedOperator(this.system, index),
     );
     this.operators = operators;
     for (const operator of operators)
       timeline.after(random.between(0, 500), () => operator.start());
-    this.clients = new Clients(this.world, new Random(seed, 3), schedule.load);
-    if (schedule.gateways === true) startGateways(this.world);
-    this.#faults = new Faults(this.world, operators, schedule);
+    this.clients = new Clients(this.system, new Random(seed, 3), schedule.load);
+    if (schedule.gateways === true) startGateways(this.system);
+    this.#faults = new Faults(this.system, operators, schedule);
     if (schedule.slowSyncMs !== undefined) this.#checkNotErrant();
   }
 
   /** A slow replica applies commits that the primary has not finished, which are not errant. */
   #checkNotErrant(): void {
-    const isFirstEpoch = this.world.members.every(({ disk }) => disk.row?.epoch === 1);
+    const isFirstEpoch = this.system.members.every(({ disk }) => disk.row?.epoch === 1);
     for (const { loop } of this.operators) {
       const reason = loop?.decided?.reason ?? '';
       if (isFirstEpoch && reason.includes('errant'))
         throw new Violation('overload is not failure', reason);
     }
-    this.world.timeline.after(5, () => this.#checkNotErrant());
+    this.system.timeline.after(5, () => this.#checkNotErrant());
   }
 
   #checkFailovers(): void {
-    const count = Math.max(...this.world.members.map(({ disk }) => disk.row?.epoch ?? 0)) - 1;
+    const count = Math.max(...this.system.members.map(({ disk }) => disk.row?.epoch ?? 0)) - 1;
     if (count <= this.#failovers) return;
     const message = `there were ${count} failovers, and ${this.#failovers} are allowed`;
     throw new Violation('overload is not failure', message);
   }
 
   run(): Outcome {
-    const { timeline, history } = this.world;
+    const { timeline, history } = this.system;
     this.#runUntil(HEALED_MS);
     this.#checkFailovers();
     if (this.clients.gapMs() > this.#gapMs)
@@ -222,10 +222,10 @@ export class Simulation {
         rule: 'replicas return to their proxies',
         what: 'a replica has the wrong route',
       },
-      () => this.world.members.every(hasIntendedRoute),
+      () => this.system.members.every(hasIntendedRoute),
     );
     this.#runUntil(LEAST_MS);
-    const cloned = this.world.members.find(({ disk }) => disk.base.length > 0);
+    const cloned = this.system.members.find(({ disk }) => disk.base.length > 0);
     if (cloned !== undefined && !this.#mayClone)
       throw new Violation('an old primary needs no clone', `${cloned.name} was re-seeded`);
     return this.outcome(undefined);
@@ -237,7 +237,7 @@ export class Simulation {
    * resume.
    */
   #withPerson(healed: number): Outcome {
-    const { members, checks, timeline } = this.world;
+    const { members, checks, timeline } = this.system;
     const refused = { ...this.outcome(undefined), refused: true };
     if (
       !members.some(
@@ -267,11 +267,11 @@ export class Simulation {
   }
 
   #finishUpgrade(): void {
-    for (const member of this.world.members) member.version = '9.7.4';
+    for (const member of this.system.members) member.version = '9.7.4';
   }
 
   outcome(violation: Outcome['violation']): Outcome {
-    return { violation, refused: false, simulatedMs: this.world.timeline.now };
+    return { violation, refused: false, simulatedMs: this.system.timeline.now };
   }
 
   /**
@@ -281,7 +281,7 @@ export class Simulation {
    * already applied on some member.
    */
   #isRefused(healed: number): boolean {
-    const { members, timeline, checks } = this.world;
+    const { members, timeline, checks } = this.system;
     const applied = (one: Transaction): boolean =>
       members.some(({ disk }) => disk.content.has(one));
     // Detects an old primary that resumed after all members with newer data lost their disks.
@@ -311,7 +311,7 @@ export class Simulation {
   }
 
   #runUntil(time: number): void {
-    const { timeline } = this.world;
+    const { timeline } = this.system;
     while (timeline.step(time));
   }
 
@@ -319,11 +319,11 @@ export class Simulation {
     { ms, rule, what }: { readonly ms: number; readonly rule: Rule; readonly what: string },
     holds: () => boolean,
   ): void {
-    const limit = this.world.timeline.now + ms;
+    const limit = this.system.timeline.now + ms;
     while (!holds()) {
-      if (this.world.timeline.now >= limit)
-        throw new Violation(rule, `${what}: ${this.world.members.map(contentsOf).join('; ')}`);
-      this.#runUntil(this.world.timeline.now + POLL_MS);
+      if (this.system.timeline.now >= limit)
+        throw new Violation(rule, `${what}: ${this.system.members.map(contentsOf).join('; ')}`);
+      this.#runUntil(this.system.timeline.now + POLL_MS);
     }
   }
 
@@ -331,7 +331,7 @@ export class Simulation {
    * Whether the cluster has converged: one primary, whose replicas serve reads and have its GTIDs.
    */
   #isWhole(): boolean {
-    const { members, addresses, checks } = this.world;
+    const { members, addresses, checks } = this.system;
     const [primary, ...more] = members.filter(({ mysqld }) => mysqld?.isOpen === true);
     if (primary?.mysqld === undefined || more.length > 0 || primary.mysqld.hung.length > 0)
       return false;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
-import { ordersOf } from '../../operator/commands.ts';
+import { commandsOf } from '../../operator/commands.ts';
 import { outside, Simulation } from './run.ts';
 import { after, fault, scheduleOf } from './scenarios/scenario.ts';
 import type { Fault } from './schedule.ts';
@@ -13,20 +13,20 @@ const REQUEST_AT = 15_000;
  */
 const switchover = (to: string | undefined, ...faults: Fault[]) =>
   outside(() => {
-    const { world, operators } = new Simulation(scheduleOf(faults), undefined);
-    while (world.timeline.step(REQUEST_AT));
+    const { system, operators } = new Simulation(scheduleOf(faults), undefined);
+    while (system.timeline.step(REQUEST_AT));
     const { context, loop, process } = operators[0] ?? {};
     assert.ok(context && loop);
     const responses: (string | undefined)[] = [];
-    const order = ordersOf(context, loop)[OPERATOR_API.switchover];
+    const command = commandsOf(context, loop)[OPERATOR_API.switchover];
     const request = () =>
-      void order?.({ to }).then(
+      void command?.({ to }).then(
         ({ text }) => responses.push(text),
         ({ code }) => responses.push(code),
       );
-    world.timeline.after(0, request, process);
-    while (responses.length === 0 && world.timeline.step(60_000));
-    const writable = world.members.filter(({ mysqld }) => mysqld?.isOpen).map(({ name }) => name);
+    system.timeline.after(0, request, process);
+    while (responses.length === 0 && system.timeline.step(60_000));
+    const writable = system.members.filter(({ mysqld }) => mysqld?.isOpen).map(({ name }) => name);
     return { response: responses[0], writable };
   });
 

@@ -6,9 +6,9 @@
 #
 # The caller loads files.sh first, sets LC_ALL=C, and defines `peers` and `ask` as for damage.sh.
 
-# Seconds to wait for an order: while all other members respond, while one does not, and while none
+# Seconds to wait for a command: while all other members respond, while one does not, and while none
 # does after the operator had mysqld killed. That is a partition, in which a start would not help.
-order_wait_s=5 outage_wait_s=1 partition_wait_s=600
+command_wait_s=5 outage_wait_s=1 partition_wait_s=600
 chunk_bytes=1048576
 # An earlier server_uuid of this member, whose dropped GTIDs may be used again.
 spare_uuid=$data/spare.uuid
@@ -23,15 +23,15 @@ rewind() {
   awaits_recovery && wrote_last_transaction || return 0
   # Few at first, since each takes a process to describe, and mysqld starts only afterward.
   for most in 8 64 512 4096; do
-    await_order "$1 $old_uuid $(last_transactions $most | describe $most)"
-    [ "$order" = more ] || break
+    await_command "$1 $old_uuid $(last_transactions $most | describe $most)"
+    [ "$command" = more ] || break
   done
-  case $order in *+*)
-    await_order "$1 $old_uuid $(echo "$order" | tr ,+ '\n ' | describe $((most + 1)))" ;;
+  case $command in *+*)
+    await_command "$1 $old_uuid $(echo "$command" | tr ,+ '\n ' | describe $((most + 1)))" ;;
   esac
-  case $order in 'reusable '*) is_reusable=yes order=${order#* } ;; *) is_reusable= ;; esac
-  case $order in '' | *[!0-9]*) return 0 ;; esac
-  cut_at "$order" || say "could not be rewound, and may need a re-seed: check its disk"
+  case $command in 'reusable '*) is_reusable=yes command=${command#* } ;; *) is_reusable= ;; esac
+  case $command in '' | *[!0-9]*) return 0 ;; esac
+  cut_at "$command" || say "could not be rewound, and may need a re-seed: check its disk"
 }
 
 # Only then are its last commits still prepared. Byte 21 has the flag that a clean close removes.
@@ -93,8 +93,8 @@ describe() {
 
 # --- asking the operator ---
 
-# request_statements ID REQUEST: on a primary they wait up to a second for the order. Without one
-# they print "none", or "lagging" on a fenced member whose replication lag exceeds order_wait_s.
+# request_statements ID REQUEST: on a primary they wait up to a second for the command. Without one
+# they print "none", or "lagging" on a fenced member whose replication lag exceeds command_wait_s.
 request_statements() {
   response="(SELECT SUBSTRING(variable_value, LOCATE(' ', variable_value) + 1)
     FROM performance_schema.user_variables_by_thread
@@ -105,7 +105,7 @@ request_statements() {
       JOIN performance_schema.replication_applier_status_by_worker USING (channel_name)
     WHERE channel_name = '' AND c.service_state = 'OFF'
       AND UNIX_TIMESTAMP(applying_transaction_immediate_commit_timestamp)
-        BETWEEN 1 AND UNIX_TIMESTAMP() - $order_wait_s)"
+        BETWEEN 1 AND UNIX_TIMESTAMP() - $command_wait_s)"
   echo "SET time_zone = '+00:00', @holdfast_rewind_request = '$1 $2';"
   for _ in 1 2 3 4 5 6 7 8 9 10; do
     echo "DO IF(@@read_only OR $response IS NOT NULL, 0, SLEEP(0.1));"
@@ -113,24 +113,24 @@ request_statements() {
   echo "SELECT IFNULL($response, IF($is_lagging, 'lagging', 'none'));"
 }
 
-# await_order REQUEST: sets `order` to "OFFSET", "reusable OFFSET", a word, or "OFFSET+BYTES,…" to
-# describe next. It is empty if no order comes in time.
-await_order() {
+# await_command REQUEST: sets `command` to "OFFSET", "reusable OFFSET", a word, or "OFFSET+BYTES,…" to
+# describe next. It is empty if no command comes in time.
+await_command() {
   statements=$(request_statements "$(new_uuid)" "$1")
   asked_at=$(date +%s)
   since=$asked_at
   while :; do
-    patience=$order_wait_s is_alone=yes all_lag=yes
+    patience=$command_wait_s is_alone=yes all_lag=yes
     for peer in $peers; do
-      order=$(ask "$peer" "$statements" 2>/dev/null)
-      case $order in
+      command=$(ask "$peer" "$statements" 2>/dev/null)
+      case $command in
         '') [ -n "$was_requested" ] || patience=$outage_wait_s ;;
         none | lagging) is_alone= ;;
         *) return 0 ;;
       esac
-      [ "$order" = lagging ] || all_lag=
+      [ "$command" = lagging ] || all_lag=
     done
-    # Only a primary gives orders, and the election waits for a backlog that this member has applied.
+    # Only a primary gives commands, and the election waits for a backlog that this member has applied.
     [ -z "$all_lag" ] || break
     now=$(date +%s)
     if [ -n "$was_requested" ] && [ -n "$is_alone" ]; then
@@ -139,7 +139,7 @@ await_order() {
     [ $((now - since)) -le $patience ] || break
     sleep 0.2
   done
-  order=
+  command=
 }
 
 # --- cutting ---

@@ -21,14 +21,14 @@ beforeEach(() => {
 });
 
 for (const shell of SHELLS) {
-  /** Crashes with a new binary log, and obeys the order. @returns the next server UUID */
-  const rewind = (order: string, fault = ''): string => {
+  /** Crashes with a new binary log, and obeys the command. @returns the next server UUID */
+  const rewind = (command: string, fault = ''): string => {
     const name = `binlog.${String((logs += 1)).padStart(6, '0')}`;
     write(name, '\0'.repeat(200));
     write('binlog.index', `./${name}\n`);
     const program = `set -u; volume='${volume}'; say() { :; }
       . '${import.meta.dirname}/files.sh'; . '${import.meta.dirname}/rewind.sh'
-      awaits_recovery() { :; }; wrote_last_transaction() { :; }; await_order() { order='${order}'; }
+      awaits_recovery() { :; }; wrote_last_transaction() { :; }; await_command() { command='${command}'; }
       ${fault}
       rewind mysql-0; server_uuid`;
     return execFileSync(shell, ['-c', program], { encoding: 'utf8', timeout: 30_000 }).trim();

@@ -3,8 +3,8 @@ import type { Reach, Statement } from '../statements/statement.ts';
 
 /** A transaction that a failover has rolled back, and that its client may still believe to be open. */
 export interface Abort {
-  /** Whether an empty placeholder transaction (the stand-in) is open on the member. */
-  readonly hasStandIn: boolean;
+  /** Whether an empty placeholder transaction is open on the member. */
+  readonly hasPlaceholder: boolean;
   /** The client has received error 1213, but may have ignored it. */
   readonly isReported: boolean;
   /** The transaction had neither changes nor locks, so its COMMIT can succeed. */
@@ -48,24 +48,24 @@ interface Circumstances {
  * errors.
  */
 export function stepAfterAbort(
-  { hasStandIn, isReported, hadOnlyRead }: Abort,
+  { hasPlaceholder, isReported, hadOnlyRead }: Abort,
   statement: Statement,
   { programs, isAutocommit }: Circumstances,
 ): AbortStep {
   const { kind, isDiagnostic, isSavepoint, uses } = statement;
   if (isDiagnostic === true) return 'run';
-  if (kind === 'rollback' || (kind === 'commit' && hadOnlyRead && hasStandIn)) return 'end';
+  if (kind === 'rollback' || (kind === 'commit' && hadOnlyRead && hasPlaceholder)) return 'end';
   const isUnchanged = statement.reach === 'autocommit' && kind === 'set' && isAutocommit;
   const reach = widest(isUnchanged ? 'nothing' : statement.reach, programs);
   if (reach === 'rows') return 'fail';
-  if (reach === 'commit') return hasStandIn ? 'report' : 'fail';
+  if (reach === 'commit') return hasPlaceholder ? 'report' : 'fail';
   // Turning autocommit on causes an implicit commit, so an OK would tell the client that its
   // rolled-back transaction has committed. Return error 1213 instead. If the client already got
   // that error, close the connection, because the statement may come from a connection pool's
   // reset. A pool would ignore the error and leave autocommit off, so the next user's writes would
   // never commit.
   if (reach === 'autocommit') return isReported ? 'close' : 'report';
-  if (reach === 'tables') return hasStandIn ? 'report' : 'run';
+  if (reach === 'tables') return hasPlaceholder ? 'report' : 'run';
   if (isReported) return 'run';
   if (reach === 'session' || uses.length > 0) return 'refuse';
   return isSavepoint === true ? 'try' : 'run';

@@ -6,7 +6,7 @@ import { ConnectionLost, ServerError, SessionEnded } from '../../errors.ts';
 import type { Credential } from '../../login/credentials.ts';
 import { PRIORITY, type Priority } from '../../login/queue.ts';
 import { Backend, type BackendLogin } from '../../members/backend.ts';
-import { isStandIn } from '../../members/outage-reads.ts';
+import { isOutageReplica } from '../../members/outage-reads.ts';
 import { errnoOf, isReplaced, untilChange } from '../../members/primary.ts';
 import { ADMIT } from '../../procedures/index.ts';
 import { ERRNO } from '../../protocol/constants.ts';
@@ -223,7 +223,7 @@ export class Connector {
     for (;;) {
       await replicas.use();
       signal.throwIfAborted();
-      const primary = topology.primary() ?? replicas.standIns.next();
+      const primary = topology.primary() ?? replicas.outageReplicas.next();
       if (primary !== undefined) return primary;
       await sleep(RETRY_MS);
     }
@@ -271,7 +271,7 @@ export class Connector {
       await Promise.all([tickets.signerFor(primary), tags.poolFor(primary)]);
       return primary.pool.member;
     }
-    if (isStandIn(primary)) return primary.pool.member;
+    if (isOutageReplica(primary)) return primary.pool.member;
     // Acquire this gateway's lease on the primary, so that its read-only sessions are also killed
     // if the gateway dies. Do so in the background, because a read-only session can start without
     // the lease.
@@ -341,7 +341,7 @@ export class Connector {
    * must already have verified the account's password.
    */
   async admit(primary: Primary): Promise<void> {
-    if (isStandIn(primary)) return sleep(10 * RETRY_MS);
+    if (isOutageReplica(primary)) return sleep(10 * RETRY_MS);
     const user = this.identity.account.user.toString();
     try {
       await primary.writes.run(`CALL ${ADMIT}(?)`, [user], { deadlineMs: ATTEMPT_MS });

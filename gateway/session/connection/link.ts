@@ -1,7 +1,7 @@
 import type { Primary } from '../../../common/mysql-client/topology/topology.ts';
 import { ConnectionLost, SessionEnded } from '../../errors.ts';
 import type { Backend } from '../../members/backend.ts';
-import { isStandIn } from '../../members/outage-reads.ts';
+import { isOutageReplica } from '../../members/outage-reads.ts';
 import { COM, ERRNO } from '../../protocol/constants.ts';
 import { readResponse, type Reading, type Response, type Sink } from '../../protocol/response.ts';
 import { addTracked } from '../../protocol/trackers.ts';
@@ -82,7 +82,9 @@ export class Link {
   }
 
   get isOnPrimary(): boolean {
-    return !isStandIn(this.primary) && this.backend.member.name === this.primary.pool.member.name;
+    return (
+      !isOutageReplica(this.primary) && this.backend.member.name === this.primary.pool.member.name
+    );
   }
 
   /** Records a switch to another GTID tag. */

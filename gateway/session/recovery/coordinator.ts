@@ -79,14 +79,16 @@ export class RecoveryCoordinator {
   /** Whether the client believes that it has no open transaction. */
   get isBetweenTransactions(): boolean {
     return (
-      !this.recorder.state.isInTransaction && !this.#transfer.aborted.hasStandIn && !this.#recovery
+      !this.recorder.state.isInTransaction &&
+      !this.#transfer.aborted.hasPlaceholder &&
+      !this.#recovery
     );
   }
 
   get isQuiet(): boolean {
     const { isInTransaction, pin, isPinnedForGood } = this.recorder.state;
     const isOpen =
-      (isInTransaction && !this.#transfer.aborted.hasStandIn) || this.link.cursors.size > 0;
+      (isInTransaction && !this.#transfer.aborted.hasPlaceholder) || this.link.cursors.size > 0;
     // A switchover need not wait for a read outside a transaction, which can simply be retried.
     if (this.connector.identity.isReadOnly) return !isOpen;
     // Make a switchover wait while the session holds a named lock or a temporary table. Such state

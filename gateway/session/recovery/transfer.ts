@@ -76,9 +76,9 @@ export class SessionTransfer {
       try {
         const recovery = await this.#enter(place?.position ?? priority);
         if (recovery === 'replay') await this.#replay(place);
-        if (this.aborted.hasStandIn) await this.aborted.openStandIn(this.link, status);
+        if (this.aborted.hasPlaceholder) await this.aborted.openPlaceholder(this.link, status);
         this.heldEpoch = this.link.entry.epoch;
-        return recovery === 'replay' && this.aborted.hasStandIn ? 'abort' : recovery;
+        return recovery === 'replay' && this.aborted.hasPlaceholder ? 'abort' : recovery;
       } catch (error) {
         if (!isLoss(error)) throw error;
       }

@@ -35,13 +35,13 @@ export class AbortedTransaction {
     return this.#abort !== undefined;
   }
 
-  get hasStandIn(): boolean {
-    return this.#abort?.hasStandIn === true;
+  get hasPlaceholder(): boolean {
+    return this.#abort?.hasPlaceholder === true;
   }
 
   begin(hadOnlyRead: boolean): void {
     this.#abort = {
-      hasStandIn: true,
+      hasPlaceholder: true,
       isReported: this.#abort?.isReported === true,
       hadOnlyRead: hadOnlyRead && this.#abort === undefined,
     };
@@ -55,7 +55,7 @@ export class AbortedTransaction {
    * abort.
    * @param status the session's status flags before the failover
    */
-  async openStandIn({ backend }: Link, status: number): Promise<void> {
+  async openPlaceholder({ backend }: Link, status: number): Promise<void> {
     const mode = status & STATUS.inReadOnlyTransaction ? ' READ ONLY' : '';
     if (status & STATUS.inTransaction)
       this.#recorder.state.status = (await backend.query(`START TRANSACTION${mode}`)).status;
@@ -97,7 +97,7 @@ export class AbortedTransaction {
     const succeeds = step === 'end' && !recorder.hasTemporaryTables;
     const packets = await this.#send(link, succeeds ? command : ROLLED_BACK);
     const lasts = step === 'report' && link.entry.isWriter;
-    this.#abort = lasts ? { ...abort, hasStandIn: false, isReported: true } : undefined;
+    this.#abort = lasts ? { ...abort, hasPlaceholder: false, isReported: true } : undefined;
     return packets;
   }
 
@@ -124,7 +124,7 @@ export class AbortedTransaction {
     const packets = await this.#runner.run(link, command);
     // Record nothing for replay while the open transaction is only the empty placeholder for the
     // aborted one. After another failover, the gateway simply opens a new placeholder.
-    if (this.hasStandIn) this.#recorder.log.clear();
+    if (this.hasPlaceholder) this.#recorder.log.clear();
     return packets;
   }
 }

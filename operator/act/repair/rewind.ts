@@ -1,6 +1,6 @@
 import { abbreviateGtidSet, count } from '../../../common/gtid/set.ts';
 import { responding, type Contact, type MemberObservation } from '../../decide/observation.ts';
-import { planRewind, successorOf, type RewindOrder } from '../../decide/repair/rewind.ts';
+import { planRewind, successorOf, type RewindCommand } from '../../decide/repair/rewind.ts';
 import { isHeld } from '../../decide/repair/unlogged.ts';
 import { servingPrimary } from '../../decide/roles.ts';
 import { counted } from '../../diagnose/text.ts';
@@ -8,7 +8,7 @@ import {
   AFTER_KILL_STATEMENT,
   KILL_STATEMENT,
   readRequests,
-  sendOrder,
+  sendCommand,
   type RewindRequest,
 } from '../../mysql/rewind-messages.ts';
 import { wasResetBetween } from '../../mysql/status/gap.ts';
@@ -84,9 +84,9 @@ export class Rewinds {
   async #respond(primary: string): Promise<void> {
     const control = controlOf(this.#context, primary);
     for (const request of await readRequests(control)) {
-      const order = planRewind(await this.#refreshOthers(request.member), request);
-      await sendOrder(control, request, order);
-      if (request.id !== this.#reportedId) this.#report(request, order);
+      const command = planRewind(await this.#refreshOthers(request.member), request);
+      await sendCommand(control, request, command);
+      if (request.id !== this.#reportedId) this.#report(request, command);
       this.#reportedId = request.id;
     }
   }
@@ -105,16 +105,16 @@ export class Rewinds {
     return Promise.all(this.#context.watch.known().map(refresh));
   }
 
-  #report({ member, serverUuid }: RewindRequest, order: RewindOrder): void {
+  #report({ member, serverUuid }: RewindRequest, command: RewindCommand): void {
     const { journal } = this.#context;
-    if (order.kind === 'refuse')
-      journal.note('REWIND_SKIPPED', `${member} starts without a rewind: ${order.reason}`);
-    if (order.kind !== 'cut') return;
+    if (command.kind === 'refuse')
+      journal.note('REWIND_SKIPPED', `${member} starts without a rewind: ${command.reason}`);
+    if (command.kind !== 'cut') return;
     journal.note(
       'REWIND_STARTED',
-      `Rewinding ${member}: it drops ${counted(count(order.dropped), 'unacknowledged transaction')}, ` +
+      `Rewinding ${member}: it drops ${counted(count(command.dropped), 'unacknowledged transaction')}, ` +
         `saved in its directory binlogs-kept/rewound-${serverUuid} for a week: ` +
-        abbreviateGtidSet(order.dropped),
+        abbreviateGtidSet(command.dropped),
     );
   }
 }

@@ -42,7 +42,7 @@ export function pickDonors(input: DonorInput): readonly string[] {
       member.name !== recipient &&
       member.name !== primary &&
       member.status.promise?.epoch === highestPromise(members) &&
-      canStandIn(member, primaryStatus),
+      isEquivalentDonor(member, primaryStatus),
   );
   const source = { name: primary, status: primaryStatus };
   return (usesXa ? [source, ...replicas] : [...replicas, source])
@@ -54,7 +54,7 @@ export function pickDonors(input: DonorInput): readonly string[] {
  * Whether a clone of the replica could replicate from the primary, and end up with the same data as
  * the primary.
  */
-function canStandIn(replica: ReachableMember, primary: MemberStatus): boolean {
+function isEquivalentDonor(replica: ReachableMember, primary: MemberStatus): boolean {
   const { status } = replica;
   const lag = count(subtract(primary.executed, status.executed));
   // The replica keeps applying during the clone, so include the transactions in its relay log.

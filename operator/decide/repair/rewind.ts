@@ -25,7 +25,7 @@ export interface BinlogTail {
   readonly isWhole: boolean;
 }
 
-export type RewindOrder =
+export type RewindCommand =
   | {
       readonly kind: 'cut';
       readonly offset: number;
@@ -84,7 +84,7 @@ export function successorOf(
  * @param members the members' statuses. Poll them after reading `tail` (the end of that binary
  * log), and before the old primary starts again
  */
-export function planRewind(members: readonly MemberObservation[], tail: BinlogTail): RewindOrder {
+export function planRewind(members: readonly MemberObservation[], tail: BinlogTail): RewindCommand {
   const primary = successorOf(members, tail.member);
   if (primary === undefined) return refuse('no quorum confirms a primary of a later epoch');
   const isKept = ({ gtid }: TransactionHead): boolean =>
@@ -144,7 +144,7 @@ function hasNeverHad(
   return isFenced && hasKeptItsData && intersection(everything(member), dropped).size === 0;
 }
 
-const refuse = (reason: string): RewindOrder => ({ kind: 'refuse', reason });
+const refuse = (reason: string): RewindCommand => ({ kind: 'refuse', reason });
 const uuidIn = (gtid: string): string => gtid.slice(0, 36);
 
 /**

@@ -37,7 +37,7 @@ class TopologyModel implements Topology {
   readonly #listeners = new Set<() => void>();
   readonly #replicas: readonly MemberPool[];
   #primary: Primary | undefined;
-  #lookedAt = -Infinity;
+  #polledAt = -Infinity;
 
   constructor(name: string, mysql: MysqlModel, time: VirtualTime, weakness: Weakness) {
     this.#name = name;
@@ -48,7 +48,7 @@ class TopologyModel implements Topology {
     this.#replicas = Array.from({ length: REPLICAS }, (_, index) =>
       mysql.replicaPool(name, index, isCut),
     );
-    this.#look();
+    this.#poll();
   }
 
   primary(): Primary | undefined {
@@ -59,7 +59,7 @@ class TopologyModel implements Topology {
 
   isCurrent(): boolean {
     if (this.#weakness === 'deposed primaries are believed') return true;
-    return this.#primary !== undefined && this.#time.now() - this.#lookedAt <= 1000;
+    return this.#primary !== undefined && this.#time.now() - this.#polledAt <= 1000;
   }
 
   replicas(): readonly MemberPool[] {
@@ -81,12 +81,12 @@ class TopologyModel implements Topology {
     return () => this.#listeners.delete(listener);
   }
 
-  #look(): void {
+  #poll(): void {
     if (!this.isIsolated) {
-      this.#lookedAt = this.#time.now();
+      this.#polledAt = this.#time.now();
       this.#found(this.#mysql.epoch);
     }
-    this.#time.after(this.#time.random() * POLL_MS, () => this.#look(), this.#name);
+    this.#time.after(this.#time.random() * POLL_MS, () => this.#poll(), this.#name);
   }
 
   #found(epoch: number | undefined): void {

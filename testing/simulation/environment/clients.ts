@@ -1,7 +1,7 @@
 import { USERS } from '../../../common/names.ts';
 import type { Random } from '../../../drills/random.ts';
 import type { OpenSession, AdminSession } from '../../../operator/mysql/session.ts';
-import type { World } from '../model.ts';
+import type { SimulatedSystem } from '../model.ts';
 import { simulatedSessions } from '../mysql/session.ts';
 import { HOST } from './network.ts';
 import { newProcess } from './timeline.ts';
@@ -46,16 +46,16 @@ export class Clients {
   readonly #process = newProcess('clients');
   #gapMs = 0;
   #last = 0;
-  readonly #world: World;
+  readonly #system: SimulatedSystem;
   readonly #random: Random;
   readonly #open: OpenSession;
   /** The highest epoch that any client has seen. Primaries of lower epochs are ignored. */
   #epoch = 0;
 
-  constructor(world: World, random: Random, load: Load) {
-    this.#world = world;
+  constructor(system: SimulatedSystem, random: Random, load: Load) {
+    this.#system = system;
     this.#random = random;
-    this.#open = simulatedSessions(world, { process: this.#process, host: HOST.clients });
+    this.#open = simulatedSessions(system, { process: this.#process, host: HOST.clients });
     for (let writer = 0; writer < load.writers; writer += 1) void this.#write(writer, load);
     for (let reader = 0; reader < (load.readers ?? 1); reader += 1) this.#read();
   }
@@ -64,10 +64,10 @@ export class Clients {
     let session: AdminSession | undefined;
     for (let number = 0; !this.stopped; number += 1) {
       await this.#sleep(this.#random.between(0.5, 1.5) * pauseMs);
-      const begun = this.#world.timeline.now;
+      const begun = this.#system.timeline.now;
       let isDone = false;
       let mayTry = true;
-      while (!isDone && mayTry && this.#world.timeline.now - begun < GIVE_UP_MS) {
+      while (!isDone && mayTry && this.#system.timeline.now - begun < GIVE_UP_MS) {
         session ??= await this.#findPrimary();
         if (session === undefined) await this.#sleep(RETRY_MS);
         else if (await responded(session, `w${writer}-${number}`, timeoutMs)) {
@@ -88,18 +88,18 @@ export class Clients {
    * acknowledged write.
    */
   gapMs(): number {
-    return Math.max(this.#gapMs, this.#world.timeline.now - this.#last);
+    return Math.max(this.#gapMs, this.#system.timeline.now - this.#last);
   }
 
   #succeeded(): void {
-    const { now } = this.#world.timeline;
+    const { now } = this.#system.timeline;
     if (this.acknowledged > 0) this.#gapMs = Math.max(this.#gapMs, now - this.#last);
     this.acknowledged += 1;
     this.#last = now;
   }
 
   async #findPrimary(): Promise<AdminSession | undefined> {
-    const found = await Promise.all(this.#world.addresses.map((member) => this.#probe(member)));
+    const found = await Promise.all(this.#system.addresses.map((member) => this.#probe(member)));
     let best: { epoch: number; session: AdminSession } | undefined;
     for (const one of found) {
       if (one === undefined) continue;
@@ -113,7 +113,7 @@ export class Clients {
   }
 
   async #probe(
-    member: World['addresses'][number],
+    member: SimulatedSystem['addresses'][number],
   ): Promise<{ epoch: number; session: AdminSession } | undefined> {
     const session = await this.#open({
       member,
@@ -133,7 +133,7 @@ export class Clients {
    * then on, losing any data that this read returned violates an invariant.
    */
   #read(): void {
-    const { members, timeline, checks } = this.#world;
+    const { members, timeline, checks } = this.#system;
     const member = this.#random.pick(members);
     const { mysqld, disk } = member;
     const hears =
@@ -155,7 +155,7 @@ export class Clients {
 
   #sleep(ms: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    this.#world.timeline.after(ms, resolve, this.#process);
+    this.#system.timeline.after(ms, resolve, this.#process);
     return promise;
   }
 }

@@ -1,5 +1,5 @@
 import { discard, keep } from '../../../operator/data-commands.ts';
-import type { ModelMember, World } from '../model.ts';
+import type { ModelMember, SimulatedSystem } from '../model.ts';
 import { declareGtids, receiveStaleAck, resetGtids, writeUnlogged } from '../mysql/bypass.ts';
 import { emptyDisk } from '../mysql/disk.ts';
 import { fullDisks } from '../mysql/full-disk.ts';
@@ -15,7 +15,7 @@ import {
   type Trigger,
 } from '../schedule.ts';
 import { HOST } from './network.ts';
-import type { OperatorHost } from './operators.ts';
+import type { SimulatedOperator } from './operators.ts';
 import type { Process } from './timeline.ts';
 
 /** The size of a clock jump: one hour. */
@@ -33,27 +33,31 @@ const OUTSIDE = [...OPERATORS, HOST.clients];
 /** The member and operator that a fault targets. */
 interface FaultSite {
   readonly member: ModelMember;
-  readonly operator: OperatorHost | undefined;
+  readonly operator: SimulatedOperator | undefined;
 }
 
 /**
  * Injects a schedule's faults, either at their time or when an operator sends a given statement.
  */
 export class Faults {
-  readonly #world: World;
-  readonly #operators: readonly OperatorHost[];
+  readonly #system: SimulatedSystem;
+  readonly #operators: readonly SimulatedOperator[];
   readonly #slowSyncMs: number | undefined;
   /** Faults that wait for a trigger statement, with the number of matches still needed. */
   readonly #waiting: { readonly fault: Fault; readonly on: Trigger; left: number }[] = [];
 
-  constructor(world: World, operators: readonly OperatorHost[], { faults, slowSyncMs }: Schedule) {
+  constructor(
+    system: SimulatedSystem,
+    operators: readonly SimulatedOperator[],
+    { faults, slowSyncMs }: Schedule,
+  ) {
     this.#slowSyncMs = slowSyncMs;
-    this.#world = world;
+    this.#system = system;
     this.#operators = operators;
     for (const fault of faults) {
       const { on } = fault;
       if (on !== undefined) this.#waiting.push({ fault, on, left: on.nth });
-      else world.timeline.after(fault.at, () => this.#happen(fault, undefined));
+      else system.timeline.after(fault.at, () => this.#happen(fault, undefined));
     }
   }
 
@@ -62,7 +66,7 @@ export class Faults {
    * before each statement from an operator takes effect on a member.
    */
   statement(member: ModelMember, host: number, sql: string): void {
-    const { now } = this.#world.timeline;
+    const { now } = this.#system.timeline;
     const awaited = this.#waiting.filter(
       ({ fault, on }) => now >= fault.at && sql.includes(on.statement),
     );
@@ -73,14 +77,14 @@ export class Faults {
       this.#waiting.splice(this.#waiting.indexOf(waiting), 1);
       const place = { member, operator: this.#operators.find((one) => one.host === host) };
       if (on.when === 'before') this.#happen(fault, place);
-      else this.#world.timeline.after(0, () => this.#happen(fault, place));
+      else this.#system.timeline.after(0, () => this.#happen(fault, place));
     }
   }
 
   /** Ends the active faults, and cancels the faults that are still waiting for a statement. */
   heal(): void {
     this.#waiting.length = 0;
-    const { network, members, timeline } = this.#world;
+    const { network, members, timeline } = this.#system;
     network.healAll();
     for (const member of members) {
       member.diskResumes();
@@ -99,8 +103,8 @@ export class Faults {
 
   #happen(fault: Fault, there: FaultSite | undefined): void {
     const member = this.#member(fault, there?.member);
-    this.#world.history?.note('fault', describeFault(fault));
-    this.#world.timeline.unsettled = true;
+    this.#system.history?.note('fault', describeFault(fault));
+    this.#system.timeline.unsettled = true;
     const operator = fault.operator === 'there' ? there?.operator : this.#operators[fault.operator];
     this.#acts[fault.kind]({ member, operator, forMs: fault.forMs });
   }
@@ -127,11 +131,11 @@ export class Faults {
         this.#around(member, OUTSIDE).map(([other, self]) => [self, other]),
         'one way',
       ),
-    busy: ({ forMs }) => beginLoad(this.#world, 'busy', forMs),
-    overload: ({ forMs }) => beginLoad(this.#world, 'overload', forMs),
-    starvation: ({ forMs }) => beginLoad(this.#world, 'starvation', forMs),
+    busy: ({ forMs }) => beginLoad(this.#system, 'busy', forMs),
+    overload: ({ forMs }) => beginLoad(this.#system, 'overload', forMs),
+    starvation: ({ forMs }) => beginLoad(this.#system, 'starvation', forMs),
     'disk-hangs': ({ member, forMs }) => {
-      diskHungAt.set(member, this.#world.timeline.now);
+      diskHungAt.set(member, this.#system.timeline.now);
       member.diskHangs = true;
       this.#later(forMs, () => member.diskResumes());
     },
@@ -150,47 +154,47 @@ export class Faults {
     'lose-disk': ({ member, forMs }) => this.#loseDisk(member, forMs),
     'lose-replicas': ({ forMs }) => {
       const primary = this.#primary();
-      for (const member of this.#world.members) member.purge();
-      for (const member of this.#world.members)
+      for (const member of this.#system.members) member.purge();
+      for (const member of this.#system.members)
         if (member !== primary) this.#loseDisk(member, forMs);
     },
     'clock-jump': ({ member }) =>
       (member.clockJump = {
-        at: this.#world.timeline.now,
-        by: this.#world.random.chance(0.5) ? JUMP_MS : -JUMP_MS,
+        at: this.#system.timeline.now,
+        by: this.#system.random.chance(0.5) ? JUMP_MS : -JUMP_MS,
       }),
     'applier-breaks': ({ member }) => (member.disk.isBroken = true),
     'applier-deadlocks': ({ member }) => (member.disk.isLocked = true),
     'applier-crashes': ({ member }) => (member.disk.isCrashing = true),
     'applier-crashes-early': ({ member: { disk } }) => (disk.isCrashing = disk.crashesEarly = true),
     'disk-full': ({ member, forMs }) => {
-      fullDisks.set(member, this.#world.timeline.now);
+      fullDisks.set(member, this.#system.timeline.now);
       this.#later(forMs, () => fullDisks.delete(member));
     },
     lag: ({ member, forMs }) => {
-      member.applyMs = this.#world.random.spread(...LAG_MS);
+      member.applyMs = this.#system.random.spread(...LAG_MS);
       this.#later(forMs, () => (member.applyMs = 1));
     },
-    purge: () => this.#world.members.forEach((one) => one.purge()),
+    purge: () => this.#system.members.forEach((one) => one.purge()),
     'slow-network': ({ forMs }) => {
-      this.#world.network.slowness = SLOW_MS;
-      this.#later(forMs, () => (this.#world.network.slowness = 0));
+      this.#system.network.slowness = SLOW_MS;
+      this.#later(forMs, () => (this.#system.network.slowness = 0));
     },
     'proxy-kill': ({ member: { proxy }, forMs }) => {
-      proxy.downUntil = this.#world.timeline.now + forMs;
+      proxy.downUntil = this.#system.timeline.now + forMs;
       proxy.end('process');
     },
     'proxy-freeze': ({ member: { proxy }, forMs }) => {
-      proxy.silentUntil = this.#world.timeline.now + forMs;
+      proxy.silentUntil = this.#system.timeline.now + forMs;
       this.#freeze(proxy.process, forMs);
     },
     'proxy-stall': ({ member, forMs }) => this.#freeze(member.proxy.process, forMs),
     'proxy-slow': ({ member: { proxy }, forMs }) => {
-      proxy.syncMs = this.#slowSyncMs ?? this.#world.random.spread(...SLOW_SYNC_MS);
+      proxy.syncMs = this.#slowSyncMs ?? this.#system.random.spread(...SLOW_SYNC_MS);
       this.#later(forMs, () => (proxy.syncMs = SYNC_MS));
     },
     'sync-fails': ({ member, forMs }) =>
-      (member.proxy.failsUntil = this.#world.timeline.now + forMs),
+      (member.proxy.failsUntil = this.#system.timeline.now + forMs),
     'operator-kill': ({ operator, forMs }) => {
       operator?.kill();
       this.#later(forMs, () => operator?.start());
@@ -204,9 +208,9 @@ export class Faults {
         forMs,
         operator === undefined
           ? []
-          : this.#world.members.map(({ index }) => [operator.host, index]),
+          : this.#system.members.map(({ index }) => [operator.host, index]),
       ),
-    'lease-lost': () => (this.#world.lease.lostUntil = this.#world.timeline.now + LEASE_LOST_MS),
+    'lease-lost': () => (this.#system.lease.lostUntil = this.#system.timeline.now + LEASE_LOST_MS),
     switchover: () => this.#operators.forEach((one) => one.requestSwitchover()),
     'forced-switchover': () => this.#operators.forEach((one) => one.requestSwitchover(true)),
     'unlogged-write': ({ member }) => writeUnlogged(member),
@@ -214,11 +218,11 @@ export class Faults {
     'reset-gtids': ({ member }) => resetGtids(member),
     'stale-ack': ({ member }) => receiveStaleAck(member),
     'keep-data': ({ member, operator }) => {
-      this.#world.checks.unlogged = 'kept';
+      this.#system.checks.unlogged = 'kept';
       operator?.decideOnData(keep, member.name);
     },
     'discard-data': ({ member, operator }) => {
-      this.#world.checks.unlogged = 'discarded';
+      this.#system.checks.unlogged = 'discarded';
       operator?.decideOnData(discard, member.name);
     },
   };
@@ -226,17 +230,17 @@ export class Faults {
   /** Lists the network links to `member` from the other members and from the `outside` hosts. */
   #around(member: ModelMember, outside: readonly number[]): readonly (readonly [number, number])[] {
     return [
-      ...this.#world.members.filter((one) => one !== member).map(({ index }) => index),
+      ...this.#system.members.filter((one) => one !== member).map(({ index }) => index),
       ...outside,
     ].map((one) => [one, member.index] as const);
   }
 
   #later(forMs: number, call: () => void): void {
-    this.#world.timeline.after(forMs, call);
+    this.#system.timeline.after(forMs, call);
   }
 
   #member({ target }: Fault, there: ModelMember | undefined): ModelMember {
-    const { members } = this.#world;
+    const { members } = this.#system;
     const primary = this.#primary();
     const replicas = members.filter((one) => one !== primary);
     const found = {
@@ -254,7 +258,7 @@ export class Faults {
 
   /** Returns the member that accepts writes, or the first member if none does. */
   #primary(): ModelMember | undefined {
-    const { members } = this.#world;
+    const { members } = this.#system;
     return members.find(({ mysqld }) => mysqld?.isOpen === true) ?? members[0];
   }
 
@@ -262,40 +266,40 @@ export class Faults {
     this.#down(member, forMs, 'process');
     member.proxy.end('process');
     for (const transaction of [...member.disk.log, ...member.disk.relay])
-      transaction.lostAt = this.#world.timeline.now;
+      transaction.lostAt = this.#system.timeline.now;
     member.replaceData(emptyDisk());
-    member.lostDiskAt = this.#world.timeline.now;
+    member.lostDiskAt = this.#system.timeline.now;
   }
 
   #down(member: ModelMember, forMs: number, how: 'process' | 'machine'): void {
-    member.downUntil = Math.max(member.downUntil, this.#world.timeline.now + forMs);
+    member.downUntil = Math.max(member.downUntil, this.#system.timeline.now + forMs);
     member.end(how);
   }
 
   #all(forMs: number, how: 'process' | 'machine'): void {
-    for (const member of this.#world.members)
-      this.#down(member, forMs * this.#world.random.between(0.2, 1), how);
+    for (const member of this.#system.members)
+      this.#down(member, forMs * this.#system.random.between(0.2, 1), how);
   }
 
   /** Stops mysqld as the supervisor does: offline_mode first, then SIGTERM, and finally SIGKILL. */
   #stop(member: ModelMember, forMs: number): void {
     const { mysqld } = member;
     if (mysqld === undefined || mysqld.process.pausedAt !== undefined) return;
-    member.downUntil = Math.max(member.downUntil, this.#world.timeline.now + forMs);
+    member.downUntil = Math.max(member.downUntil, this.#system.timeline.now + forMs);
     mysqld.offline = true;
     mysqld.closeOffline();
-    this.#world.timeline.after(
-      this.#world.random.between(1, 30),
+    this.#system.timeline.after(
+      this.#system.random.between(1, 30),
       () => mysqld.stop(),
       mysqld.process,
     );
-    this.#world.timeline.after(STOP_TIMEOUT_MS, () => member.end('process'), mysqld.process);
+    this.#system.timeline.after(STOP_TIMEOUT_MS, () => member.end('process'), mysqld.process);
   }
 
   #freeze(process: Process | undefined, forMs: number): void {
     if (process === undefined) return;
-    this.#world.timeline.pause(process);
-    this.#world.timeline.after(forMs, () => this.#world.timeline.resume(process));
+    this.#system.timeline.pause(process);
+    this.#system.timeline.after(forMs, () => this.#system.timeline.resume(process));
   }
 
   #cut(
@@ -303,7 +307,7 @@ export class Faults {
     pairs: readonly (readonly [number, number])[],
     how: 'both ways' | 'one way' = 'both ways',
   ): void {
-    const { network, timeline } = this.#world;
+    const { network, timeline } = this.#system;
     const ways =
       how === 'one way'
         ? pairs

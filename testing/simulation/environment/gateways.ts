@@ -3,7 +3,7 @@ import type { MemberAddress } from '../../../common/mysql/members.ts';
 import { USERS } from '../../../common/names.ts';
 import type { AdminSession, Row } from '../../../operator/mysql/session.ts';
 import type { Clock } from '../../../operator/ports.ts';
-import type { World } from '../model.ts';
+import type { SimulatedSystem } from '../model.ts';
 import { simulatedSessions } from '../mysql/session.ts';
 import { HEALED_MS } from '../schedule.ts';
 import { Violation } from '../violation.ts';
@@ -21,15 +21,15 @@ const QUERY_MS = 20_000;
  * never learns of a failover while its primary responds.
  */
 class SimulatedGateway {
-  readonly #world: World;
+  readonly #system: SimulatedSystem;
   readonly #host: number;
   readonly #process = newProcess('gateway');
   readonly #clock: Clock;
 
-  constructor(world: World, host: number) {
-    this.#world = world;
+  constructor(system: SimulatedSystem, host: number) {
+    this.#system = system;
     this.#host = host;
-    this.#clock = clockOf(world, this.#process);
+    this.#clock = clockOf(system, this.#process);
   }
 
   /** Reads from a member whenever that member is a primary, until all faults have ended. */
@@ -54,7 +54,7 @@ class SimulatedGateway {
 
   #leaseOf(primary: MemberAddress, epoch: number): EpochLease {
     const onPrimary = this.#connectionTo(primary);
-    const onOthers = this.#world.addresses
+    const onOthers = this.#system.addresses
       .filter((member) => member !== primary)
       .map((member) => this.#connectionTo(member));
     return new EpochLease({
@@ -68,7 +68,7 @@ class SimulatedGateway {
 
   /** Returns a function that runs statements, and returns the last one's row unless any fails. */
   #connectionTo(member: MemberAddress): (...statements: string[]) => Promise<Row | undefined> {
-    const open = simulatedSessions(this.#world, { process: this.#process, host: this.#host });
+    const open = simulatedSessions(this.#system, { process: this.#process, host: this.#host });
     const login = { user: USERS.service, password: '' };
     let session: AdminSession | undefined;
     return async (...statements) => {
@@ -87,7 +87,7 @@ class SimulatedGateway {
 
   #fail({ name }: MemberAddress, epoch: number): void {
     // Only an error in a callback of the timeline ends the run.
-    this.#world.timeline.after(0, () => {
+    this.#system.timeline.after(0, () => {
       throw new Violation(
         'no result from a deposed primary',
         `a gateway returned what ${name} of epoch ${epoch} read after a successor had accepted clients`,
@@ -97,7 +97,7 @@ class SimulatedGateway {
 }
 
 /** Starts a gateway beside each member, which shares its partitions, and one beside the clients. */
-export function startGateways(world: World): void {
-  for (const [index, member] of world.addresses.entries())
-    for (const host of [index, HOST.clients]) void new SimulatedGateway(world, host).serve(member);
+export function startGateways(system: SimulatedSystem): void {
+  for (const [index, member] of system.addresses.entries())
+    for (const host of [index, HOST.clients]) void new SimulatedGateway(system, host).serve(member);
 }

@@ -4,7 +4,7 @@ import { assemble } from '../../../operator/assemble.ts';
 import type { keep } from '../../../operator/data-commands.ts';
 import type { ControlLoop } from '../../../operator/loop.ts';
 import { NO_NOTICE, type Clock, type Platform, type Tally } from '../../../operator/ports.ts';
-import type { World } from '../model.ts';
+import type { SimulatedSystem } from '../model.ts';
 import { simulatedSessions } from '../mysql/session.ts';
 import { RENEW_MS } from './lease.ts';
 import { HOST } from './network.ts';
@@ -24,7 +24,7 @@ export const NO_TALLY: Tally = {
 };
 
 /** Creates a process's clock, which runs on simulated time. */
-export function clockOf({ timeline }: World, process: Process): Clock {
+export function clockOf({ timeline }: SimulatedSystem, process: Process): Clock {
   return {
     now: () => timeline.now,
     sleep: (ms, signal) => {
@@ -49,17 +49,17 @@ export function clockOf({ timeline }: World, process: Process): Clock {
 }
 
 /** A simulated machine that runs the real operator code. */
-export class OperatorHost {
+export class SimulatedOperator {
   readonly name: string;
   readonly host: number;
-  readonly #world: World;
+  readonly #system: SimulatedSystem;
   process: Process | undefined;
   loop: ControlLoop | undefined;
   context: Context | undefined;
   readonly #sessions = new Set<{ readonly end: () => void }>();
 
-  constructor(world: World, index: number) {
-    this.#world = world;
+  constructor(system: SimulatedSystem, index: number) {
+    this.#system = system;
     this.name = `operator-${index}`;
     this.host = HOST.operators + index;
   }
@@ -67,16 +67,16 @@ export class OperatorHost {
   /** Starts the operator unless it is already running. */
   start(): void {
     if (this.process !== undefined) return;
-    const world = this.#world;
+    const system = this.#system;
     const process = newProcess(this.name);
     this.process = process;
-    world.history?.note(this.name, 'starts');
-    const open = simulatedSessions(world, { process, host: this.host });
+    system.history?.note(this.name, 'starts');
+    const open = simulatedSessions(system, { process, host: this.host });
     const { context, loop } = assemble({
       platform: this.#platform(process),
       login: { user: USERS.operator, password: '' },
       replicationPassword: '',
-      clock: clockOf(world, process),
+      clock: clockOf(system, process),
       tally: NO_TALLY,
       open: async (options) => {
         const session = await open(options);
@@ -84,18 +84,18 @@ export class OperatorHost {
         void session.lost.then(() => this.#sessions.delete(session));
         return session;
       },
-      listen: (event) => world.history?.note(this.name, event.text),
+      listen: (event) => system.history?.note(this.name, event.text),
     });
     this.loop = loop;
     this.context = context;
     context.watch.start();
-    if (world.lease.isThere) this.#renew(process);
+    if (system.lease.isThere) this.#renew(process);
   }
 
   /** Kills the operator immediately. The kernel closes its connections. */
   kill(): void {
     if (this.process === undefined) return;
-    this.#world.history?.note(this.name, 'is killed');
+    this.#system.history?.note(this.name, 'is killed');
     this.process.alive = false;
     this.process = this.loop = this.context = undefined;
     for (const session of this.#sessions) session.end();
@@ -104,14 +104,14 @@ export class OperatorHost {
 
   pause(): void {
     if (this.process === undefined) return;
-    this.#world.history?.note(this.name, 'stalls');
-    this.#world.timeline.pause(this.process);
+    this.#system.history?.note(this.name, 'stalls');
+    this.#system.timeline.pause(this.process);
   }
 
   resume(): void {
     if (this.process === undefined) return;
-    this.#world.history?.note(this.name, 'resumes');
-    this.#world.timeline.resume(this.process);
+    this.#system.history?.note(this.name, 'resumes');
+    this.#system.timeline.resume(this.process);
   }
 
   /**
@@ -131,7 +131,7 @@ export class OperatorHost {
     const accept = async (): Promise<void> => {
       await loop.acceptLoss(loop.planLoss().id);
     };
-    this.#world.timeline.after(0, () => void accept().catch(nothing), process);
+    this.#system.timeline.after(0, () => void accept().catch(nothing), process);
   }
 
   /**
@@ -142,7 +142,7 @@ export class OperatorHost {
     const { context, loop, process } = this;
     if (context === undefined || loop === undefined) return;
     const decision = { member, isConfirmed: true, switchover: () => Promise.resolve() };
-    this.#world.timeline.after(
+    this.#system.timeline.after(
       0,
       () => void command(context, loop, decision).catch(nothing),
       process,
@@ -152,7 +152,7 @@ export class OperatorHost {
   /** Simulates a request to the Kubernetes API server, with latency in both directions. */
   #later<T>(request: () => T): Promise<T> {
     const { promise, resolve } = Promise.withResolvers<T>();
-    const { timeline, random } = this.#world;
+    const { timeline, random } = this.#system;
     timeline.after(random.between(1, 20), () => {
       const response = request();
       timeline.after(random.between(1, 20), () => resolve(response), this.process, 'packet');
@@ -161,27 +161,28 @@ export class OperatorHost {
   }
 
   #renew(process: Process): void {
-    this.#world.lease.take(this.name, this.#world.timeline.now);
+    this.#system.lease.take(this.name, this.#system.timeline.now);
     if (this.context?.watch.pace === 'standby') this.loop?.nudge();
-    this.#world.timeline.after(RENEW_MS, () => this.#renew(process), process);
+    this.#system.timeline.after(RENEW_MS, () => this.#renew(process), process);
   }
 
   #platform(process: Process): Platform {
-    const world = this.#world;
+    const system = this.#system;
     return {
-      members: world.addresses,
-      initialized: () => world.initialized,
+      members: system.addresses,
+      initialized: () => system.initialized,
       markInitialized: () => {
-        world.initialized = true;
+        system.initialized = true;
         return Promise.resolve();
       },
       paused: () => false,
       recordPause: () => Promise.resolve(),
-      mayTakeLocks: () => this.#later(() => world.lease.take(this.name, world.timeline.now)),
-      yields: () => world.lease.isThere && world.lease.heldByOther(this.name, world.timeline.now),
-      isRelieved: () => world.lease.renewedByOther(this.name, world.timeline.now),
+      mayTakeLocks: () => this.#later(() => system.lease.take(this.name, system.timeline.now)),
+      yields: () =>
+        system.lease.isThere && system.lease.heldByOther(this.name, system.timeline.now),
+      isRelieved: () => system.lease.renewedByOther(this.name, system.timeline.now),
       syncProxies: new Map(
-        world.members
+        system.members
           .filter(({ proxy }) => proxy.isDeployed)
           .map((member) => [member.name, proxyAccess(member, this.host, process)]),
       ),

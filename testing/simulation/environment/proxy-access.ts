@@ -13,7 +13,7 @@ export function proxyAccess(member: ModelMember, host: number, process: Process)
   const {
     proxy,
     index,
-    world: { network, timeline },
+    system: { network, timeline },
   } = member;
   const isSilent = (): boolean =>
     member.isOff ||

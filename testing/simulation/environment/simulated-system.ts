@@ -1,6 +1,6 @@
 import { Random } from '../../../drills/random.ts';
 import { SafetyChecks } from '../checks.ts';
-import type { ModelMember, World } from '../model.ts';
+import type { ModelMember, SimulatedSystem } from '../model.ts';
 import { SimulatedMember } from '../mysql/member.ts';
 import { Lease } from './lease.ts';
 import { N, Network } from './network.ts';
@@ -9,23 +9,23 @@ import { Timeline } from './timeline.ts';
 /** Receives a simulation log line: its simulated time in ms, its source and its text. */
 export type Tell = (at: number, who: string, what: string) => void;
 
-/** The options of {@link newWorld}. */
-interface Given extends Pick<World, 'initialized' | 'watchStatement'> {
+/** The options of {@link newSystem}. */
+interface Given extends Pick<SimulatedSystem, 'initialized' | 'watchStatement'> {
   readonly seed: number;
   readonly hasLease: boolean;
   readonly tell?: Tell | undefined;
   readonly ChecksOf?: typeof SafetyChecks;
 }
 
-/** Creates a simulated world whose members have not started yet. */
-export function newWorld({
+/** Creates a simulated system whose members have not started yet. */
+export function newSystem({
   seed,
   hasLease,
   tell,
   ChecksOf = SafetyChecks,
   initialized,
   watchStatement,
-}: Given): World {
+}: Given): SimulatedSystem {
   const timeline = new Timeline();
   const random = new Random(seed, 2);
   const members: ModelMember[] = [];
@@ -35,7 +35,7 @@ export function newWorld({
     port: 3306,
     adminPort: 33062,
   }));
-  const world: World = {
+  const system: SimulatedSystem = {
     timeline,
     random,
     members,
@@ -47,6 +47,6 @@ export function newWorld({
     checks: new ChecksOf({ timeline, members, addresses }),
     history: tell && { note: (who, what) => tell(timeline.now, who, what) },
   };
-  for (let index = 0; index < N; index += 1) members.push(new SimulatedMember(world, index));
-  return world;
+  for (let index = 0; index < N; index += 1) members.push(new SimulatedMember(system, index));
+  return system;
 }

@@ -23,7 +23,7 @@ export const applierThreads: Handler = ({ member, replication }, _, { done }) =>
  */
 export const killApplier: Handler = (mysqld, _, { done }) => {
   const { applier } = mysqld.replication;
-  mysqld.world.history?.note(mysqld.member.name, 'its applier is killed');
+  mysqld.system.history?.note(mysqld.member.name, 'its applier is killed');
   applier.beginNothing();
   mysqld.when(
     () => !applier.isCommitting,

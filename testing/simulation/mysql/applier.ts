@@ -41,7 +41,7 @@ export class SimulatedApplier implements Applier {
 
   get applyingMs(): number | undefined {
     const isAtWork = this.isDeadlocked || (this.#busy && this.running);
-    return isAtWork ? this.#mysqld.world.timeline.now - this.#beganAt : undefined;
+    return isAtWork ? this.#mysqld.system.timeline.now - this.#beganAt : undefined;
   }
 
   start(): void {
@@ -67,13 +67,13 @@ export class SimulatedApplier implements Applier {
   }
 
   apply(): void {
-    const { member, process, world } = this.#mysqld;
+    const { member, process, system } = this.#mysqld;
     if (this.isDeadlocked) return;
     if (this.#busy || this.#stops || !this.running || member.disk.relay.length === 0) return;
     this.#busy = true;
-    this.#beganAt = world.timeline.now;
-    world.timeline.after(
-      member.applyMs * world.random.between(0.5, 2),
+    this.#beganAt = system.timeline.now;
+    system.timeline.after(
+      member.applyMs * system.random.between(0.5, 2),
       () => {
         this.#busy = false;
         const [next] = member.disk.relay;
@@ -84,26 +84,26 @@ export class SimulatedApplier implements Applier {
   }
 
   #applyOne(transaction: Transaction): void {
-    const { member, world } = this.#mysqld;
+    const { member, system } = this.#mysqld;
     if (member.disk.executed.has(transaction)) {
       this.#applied(transaction);
       return;
     }
     if (member.disk.isCrashing) {
-      world.history?.note(member.name, `its applier crashes at ${describe(transaction)}`);
+      system.history?.note(member.name, `its applier crashes at ${describe(transaction)}`);
       member.end('process');
       return;
     }
     if (member.disk.isLocked) {
       this.isDeadlocked = true;
-      world.history?.note(member.name, `its applier is deadlocked at ${describe(transaction)}`);
+      system.history?.note(member.name, `its applier is deadlocked at ${describe(transaction)}`);
       return;
     }
     const obstacle = fullDisks.has(member) ? TABLE_FULL : obstacleTo(transaction, member.disk);
     if (obstacle !== undefined) {
       this.running = false;
       this.error = `Could not execute ${describe(transaction)}: ${obstacle}`;
-      world.history?.note(member.name, this.error);
+      system.history?.note(member.name, this.error);
       return;
     }
     this.#busy = true;

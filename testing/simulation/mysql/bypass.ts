@@ -9,8 +9,8 @@ import { OK } from './protocol.ts';
 const FOREIGN_GTIDS = 'ffffffff-0000-0000-0000-000000000000:1-3';
 
 /** Records who set a variable in variables_info, which mysqld keeps until it exits. */
-function noteSet({ mysqld, world }: ModelMember, variable: string): void {
-  const at = new Date(world.timeline.now).toISOString();
+function noteSet({ mysqld, system }: ModelMember, variable: string): void {
+  const at = new Date(system.timeline.now).toISOString();
   mysqld?.variablesInfo.unshift({ variable, at, user: 'root', host: 'localhost' });
 }
 
@@ -26,7 +26,7 @@ export function writeUnlogged(member: ModelMember): void {
  * @throws Violation
  */
 export function checkUnloggedStays(victim: ModelMember): void {
-  const { members, checks } = victim.world;
+  const { members, checks } = victim.system;
   const isOnlyCopy = members.every((one) => one.disk.hasUnlogged === (one === victim));
   if (!isOnlyCopy || checks.unlogged === 'discarded') return;
   throw new Violation('no last copy is wiped', `${victim.name} is wiped with its unlogged rows`);

@@ -46,10 +46,12 @@ export function mayChange(mysqld: Mysqld, session: ServerSession, sql: string): 
  * fails without deleting data, and its error shows whether the donor is available. The errors were
  * verified on MySQL 9.7.4.
  */
-export const trialClone: Handler = ({ member, world, receivesCopy }, _, { values, done }) => {
-  const from = world.members.find((one) => world.addresses[one.index]?.host === values[1])?.mysqld;
+export const trialClone: Handler = ({ member, system, receivesCopy }, _, { values, done }) => {
+  const from = system.members.find(
+    (one) => system.addresses[one.index]?.host === values[1],
+  )?.mysqld;
   if (receivesCopy !== undefined) done({ errno: 3634, message: TOO_MANY });
-  else if (!from || from.stopping || world.network.isCut(member.index, from.member.index))
+  else if (!from || from.stopping || system.network.isCut(member.index, from.member.index))
     done(donorError('Connect failed'));
   else if (from.givesCopy !== undefined) done(donorError(`3634 : ${TOO_MANY}`));
   else done({ errno: 1006, message: "Can't create database" });
@@ -57,15 +59,15 @@ export const trialClone: Handler = ({ member, world, receivesCopy }, _, { values
 
 /** Models CLONE: deletes all data, copies the donor's data, and exits mysqld. */
 export const clone: Handler = (mysqld, session, { values, done }) => {
-  const { member, world } = mysqld;
-  const donor = world.members.find((one) => world.addresses[one.index]?.host === values[0]);
+  const { member, system } = mysqld;
+  const donor = system.members.find((one) => system.addresses[one.index]?.host === values[0]);
   if (donor === undefined)
     throw new ModelError(`CLONE from ${String(values[0])}: there is no such member.`);
   const from = donor.mysqld;
   if (mysqld.superReadOnly)
     done({ errno: 1290, message: 'The MySQL server is running with the --super-read-only option' });
   else if (mysqld.receivesCopy !== undefined) done({ errno: 3634, message: TOO_MANY });
-  else if (from === undefined || from.stopping || world.network.isCut(member.index, donor.index))
+  else if (from === undefined || from.stopping || system.network.isCut(member.index, donor.index))
     done(donorError('Connect failed'));
   else {
     if (member.version !== donor.version)
@@ -75,11 +77,11 @@ export const clone: Handler = (mysqld, session, { values, done }) => {
       );
     // Check that wiping the recipient is safe before checking whether the donor is busy. An unsafe
     // CLONE is an operator bug even if a busy donor happens to reject it.
-    world.checks.wiped(member);
+    system.checks.wiped(member);
     checkUnloggedStays(member);
     checkRoom(member);
     if (from.givesCopy !== undefined) return done(donorError(`3634 : ${TOO_MANY}`));
-    world.checks.copied(member, donor);
+    system.checks.copied(member, donor);
     new SimulatedCopy(mysqld, from).begin(session, done);
   }
 };
@@ -96,10 +98,10 @@ class SimulatedCopy implements Copy {
   }
 
   begin(session: ServerSession, done: Done): void {
-    const { member, world, process } = this.#recipient;
+    const { member, system, process } = this.#recipient;
     this.#done = done;
     this.#recipient.receivesCopy = this.#donor.givesCopy = this;
-    world.history?.note(
+    system.history?.note(
       member.name,
       `CLONE replaces its data with that of ${this.#donor.member.name}`,
     );
@@ -112,9 +114,9 @@ class SimulatedCopy implements Copy {
         interrupt: () => this.#fail('is ended by a KILL'),
       });
     const toDonor: Way = { from: member.index, to: this.#donor.member.index, last: 0 };
-    world.timeline.after(
-      world.random.spread(...FILES_MS),
-      () => world.network.send(toDonor, () => this.#filesCopied(), this.#donor.process),
+    system.timeline.after(
+      system.random.spread(...FILES_MS),
+      () => system.network.send(toDonor, () => this.#filesCopied(), this.#donor.process),
       process,
     );
   }
@@ -131,10 +133,10 @@ class SimulatedCopy implements Copy {
   }
 
   #commitsOver(): void {
-    const { member, process, world } = this.#recipient;
+    const { member, process, system } = this.#recipient;
     const data = clonedDisk(this.#donor.member.disk);
     const toRecipient: Way = { from: this.#donor.member.index, to: member.index, last: 0 };
-    world.network.send(
+    system.network.send(
       toRecipient,
       () => {
         if (this.#isOver) return;
@@ -154,7 +156,7 @@ class SimulatedCopy implements Copy {
 
   donorEnded(how: 'process' | 'machine'): void {
     this.#donor.givesCopy = undefined;
-    this.#recipient.world.timeline.after(
+    this.#recipient.system.timeline.after(
       how === 'process' ? 0 : SILENT_MS,
       () => this.#retry(),
       this.#recipient.process,
@@ -163,19 +165,19 @@ class SimulatedCopy implements Copy {
 
   #retry(): void {
     if (this.#isOver) return;
-    const { world, process, member } = this.#recipient;
+    const { system, process, member } = this.#recipient;
     const { mysqld, index } = this.#donor.member;
-    if (mysqld === undefined || mysqld.stopping || world.network.isCut(member.index, index))
-      world.timeline.after(RETRY_MS, () => this.#retry(), process);
+    if (mysqld === undefined || mysqld.stopping || system.network.isCut(member.index, index))
+      system.timeline.after(RETRY_MS, () => this.#retry(), process);
     else this.#done(this.#fail('has lost its donor'));
   }
 
   /** Fails the CLONE. The recipient's mysqld keeps running without data. */
   #fail(why: string): Outcome {
-    const { member, world } = this.#recipient;
+    const { member, system } = this.#recipient;
     this.end();
     member.disk.hasLeftovers = true;
-    world.history?.note(member.name, `its CLONE ${why}: its data is gone`);
+    system.history?.note(member.name, `its CLONE ${why}: its data is gone`);
     return donorError('1815 : Internal error: Innodb Clone Restart could not find existing clone.');
   }
 }

@@ -25,7 +25,7 @@ const NOTICED_MS = 1000;
  * Fails if a CLONE starts on a full disk, because CLONE drops the data before it checks for space.
  */
 export function checkRoom(member: ModelMember): void {
-  const fullMs = member.world.timeline.now - (fullDisks.get(member) ?? Infinity);
+  const fullMs = member.system.timeline.now - (fullDisks.get(member) ?? Infinity);
   if (fullMs > NOTICED_MS && member.disk.row !== undefined)
     throw new Violation('no clone without room', `${member.name} is erased on a full disk`);
 }

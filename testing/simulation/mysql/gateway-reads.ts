@@ -2,7 +2,7 @@ import type { Handler } from '../model.ts';
 import { promisedBy } from './disk.ts';
 
 /** Models a client's read on the write port. `isDeposed` is only for the simulation's check. */
-export const read: Handler = ({ member, world: { checks }, isOpen }, _, { done }) => {
+export const read: Handler = ({ member, system: { checks }, isOpen }, _, { done }) => {
   const epoch = member.disk.row?.epoch ?? 0;
   const isDeposed = epoch < checks.newestOpened && !checks.lossAccepted;
   done({ rows: isOpen ? [{ epoch, isDeposed }] : [] });

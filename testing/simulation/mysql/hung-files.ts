@@ -29,7 +29,7 @@ export function hangTable(member: ModelMember, cause: Cause): () => void {
   return () => {
     tables.delete(member);
     for (const { mysqld, resume } of writers)
-      member.world.timeline.after(0, resume, mysqld.process);
+      member.system.timeline.after(0, resume, mysqld.process);
   };
 }
 
@@ -42,13 +42,13 @@ export const afterTable =
     const resume = (): void => {
       if (mysqld.sessions.has(session.id)) handler(mysqld, session, statement);
     };
-    table.writers.push({ mysqld, since: mysqld.world.timeline.now, resume });
+    table.writers.push({ mysqld, since: mysqld.system.timeline.now, resume });
   };
 
 const waitsMs = (mysqld: Mysqld): readonly number[] =>
   (tables.get(mysqld.member)?.writers ?? [])
     .filter((writer) => writer.mysqld === mysqld)
-    .map(({ since }) => mysqld.world.timeline.now - since);
+    .map(({ since }) => mysqld.system.timeline.now - since);
 
 const causeOn = ({ member }: Mysqld): Cause | undefined => tables.get(member)?.cause;
 
@@ -56,8 +56,8 @@ export const blockedSessions = (mysqld: Mysqld): number =>
   waitsMs(mysqld).filter((ms) => ms >= SLOW_MS).length;
 
 export function fileWaitMs(mysqld: Mysqld): number | null {
-  const { member, world } = mysqld;
-  if (member.diskHangs) return world.timeline.now - (diskHungAt.get(member) ?? 0);
+  const { member, system } = mysqld;
+  if (member.diskHangs) return system.timeline.now - (diskHungAt.get(member) ?? 0);
   return causeOn(mysqld) === 'read' ? (waitsMs(mysqld)[0] ?? null) : null;
 }
 

@@ -25,18 +25,18 @@ function hold(mysqld: Mysqld, writer: LongWriter, forMs: number): void {
     writers.delete(mysqld);
     mysqld.settleWaiters();
   };
-  mysqld.world.timeline.after(forMs, end, mysqld.process);
+  mysqld.system.timeline.after(forMs, end, mysqld.process);
 }
 
 export function beginLongWriter(mysqld: Mysqld | undefined, forMs: number): void {
   if (mysqld?.isOpen === true)
-    hold(mysqld, { since: mysqld.world.timeline.now, isKilled: false }, forMs);
+    hold(mysqld, { since: mysqld.system.timeline.now, isKilled: false }, forMs);
 }
 
 export function killLongWriter(mysqld: Mysqld): void {
   const writer = writers.get(mysqld);
   if (writer?.isKilled === false)
-    hold(mysqld, { ...writer, isKilled: true }, mysqld.world.timeline.now - writer.since);
+    hold(mysqld, { ...writer, isKilled: true }, mysqld.system.timeline.now - writer.since);
 }
 
 /** The rows that a rollback adds to SHOW PROCESSLIST. */
@@ -50,7 +50,7 @@ const listing =
   (mysqld, _, { done }) => {
     const writer = writers.get(mysqld);
     if (writer === undefined) return done({ rows: [] });
-    const ageMs = mysqld.world.timeline.now - writer.since;
+    const ageMs = mysqld.system.timeline.now - writer.since;
     done({ rows: [{ id: SESSION, seconds: Math.floor(ageMs / 1000), ...columns(writer, ageMs) }] });
   };
 

@@ -1,6 +1,6 @@
 import type { Durability } from '../../../common/mysql/durability.ts';
 import { newModel } from '../environment/timeline.ts';
-import type { Mysqld, World, ModelMember, ModelProxy } from '../model.ts';
+import type { Mysqld, SimulatedSystem, ModelMember, ModelProxy } from '../model.ts';
 import { emptyDisk, recover, type Disk } from './disk.ts';
 import { Gtids } from './gtids.ts';
 import { SimulatedMysqld } from './mysqld.ts';
@@ -64,10 +64,10 @@ export class SimulatedMember implements ModelMember {
   #rewind: Rewind | undefined;
   /** The hosts whose connections have been refused since mysqld exited. */
   readonly #refused = new Set<number>();
-  readonly world: World;
+  readonly system: SimulatedSystem;
 
-  constructor(world: World, index: number) {
-    this.world = world;
+  constructor(system: SimulatedSystem, index: number) {
+    this.system = system;
     this.index = index;
     this.name = `mysql-${index}`;
     this.disk = emptyDisk(uuidOf(index, 0));
@@ -92,7 +92,7 @@ export class SimulatedMember implements ModelMember {
   readonly respondedAt = new Map<number, number>();
 
   reachable(host: number, withinMs: number): boolean {
-    const { network, timeline } = this.world;
+    const { network, timeline } = this.system;
     const since = [
       this.mysqld === undefined ? this.downSince : this.mysqld.process.pausedAt,
       network.cutSince(host, this.index),
@@ -102,7 +102,7 @@ export class SimulatedMember implements ModelMember {
   }
 
   refusalMs(host: number): number {
-    if (this.#refused.has(host)) return this.world.random.between(...REFUSAL_MS);
+    if (this.#refused.has(host)) return this.system.random.between(...REFUSAL_MS);
     this.#refused.add(host);
     return 0;
   }
@@ -118,14 +118,14 @@ export class SimulatedMember implements ModelMember {
     this.isOff = false;
     this.#refused.clear();
     this.mysqld = new SimulatedMysqld(this, newModel(this.name));
-    this.world.history?.note(this.name, `starts in offline_mode: has ${this.contents()}`);
-    this.world.checks.changed(this);
+    this.system.history?.note(this.name, `starts in offline_mode: has ${this.contents()}`);
+    this.system.checks.changed(this);
   }
 
   startSoon(): void {
     if (this.#starting || this.isUp || this.downUntil === Infinity) return;
     this.#starting = true;
-    const { random, timeline } = this.world;
+    const { random, timeline } = this.system;
     const wait =
       Math.max(random.between(...AGAIN_MS), this.downUntil - timeline.now) +
       (this.#isFresh ? random.between(...FIRST_START_MS) : 0);
@@ -151,7 +151,7 @@ export class SimulatedMember implements ModelMember {
       this.proxy.end(how);
     }
     if (mysqld === undefined) return this.#startBreaksOff();
-    this.world.history?.note(
+    this.system.history?.note(
       this.name,
       how === 'process' ? 'mysqld has exited' : 'the machine is down',
     );
@@ -161,23 +161,23 @@ export class SimulatedMember implements ModelMember {
     // shutdown keeps it (verified on MySQL 9.7.4).
     if (!mysqld.stopping) this.disk.endsIncomplete = false;
     this.disk.awaitsRecovery = !mysqld.stopping;
-    this.downSince = this.world.timeline.now;
+    this.downSince = this.system.timeline.now;
     mysqld.process.alive = false;
-    mysqld.process.pausedAt ??= this.world.timeline.now;
+    mysqld.process.pausedAt ??= this.system.timeline.now;
     mysqld.ended(how);
     if (how === 'machine') {
       this.isOff = true;
-      this.world.network.forget(this.index);
+      this.system.network.forget(this.index);
     }
     this.diskResumes();
     this.startSoon();
-    this.world.checks.changed(this);
+    this.system.checks.changed(this);
   }
 
   #startBreaksOff(): void {
     if (!this.#isFresh) return;
     this.#isFresh = false;
-    this.world.history?.note(
+    this.system.history?.note(
       this.name,
       'its first start after the CLONE is interrupted, and the cloned data is discarded',
     );
@@ -207,7 +207,7 @@ export class SimulatedMember implements ModelMember {
     this.#generation += 1;
     this.disk = { ...data, uuid: uuidOf(this.index, this.#generation) };
     for (const transaction of this.disk.content) transaction.holders |= this.bit;
-    this.world.checks.replaced(this);
+    this.system.checks.replaced(this);
   }
 
   takeCopy(data: Disk): void {

@@ -47,8 +47,8 @@ export class SimulatedMysqld implements Mysqld {
     this.replication = new SimulatedReplication(this);
   }
 
-  get world(): ModelMember['world'] {
-    return this.member.world;
+  get system(): ModelMember['system'] {
+    return this.member.system;
   }
 
   get isOpen(): boolean {
@@ -85,7 +85,7 @@ export class SimulatedMysqld implements Mysqld {
   #finished(session: ServerSession, statement: number, outcome: Outcome): void {
     if (session.running?.statement !== statement || !this.process.alive) return;
     session.running = undefined;
-    session.spokeAt = this.world.timeline.now;
+    session.spokeAt = this.system.timeline.now;
     if (!session.alive) {
       this.endSession(session);
       return;
@@ -98,7 +98,7 @@ export class SimulatedMysqld implements Mysqld {
 
   #respond(session: ServerSession, statement: number, outcome: Outcome): void {
     if (session.alive)
-      this.world.network.send(
+      this.system.network.send(
         session.toPeer,
         () => session.respond(statement, outcome),
         session.peer,
@@ -116,7 +116,7 @@ export class SimulatedMysqld implements Mysqld {
   }
 
   #idleAfter(session: ServerSession, ms: number): void {
-    const { timeline } = this.world;
+    const { timeline } = this.system;
     timeline.after(
       ms,
       () => {
@@ -141,7 +141,7 @@ export class SimulatedMysqld implements Mysqld {
   }
 
   endSession(session: ServerSession): void {
-    if (session.alive) this.world.network.send(session.toPeer, () => session.loss(), session.peer);
+    if (session.alive) this.system.network.send(session.toPeer, () => session.loss(), session.peer);
     session.alive = false;
     session.killed = true;
     const { running } = session;
@@ -208,7 +208,7 @@ export class SimulatedMysqld implements Mysqld {
       // of each promotion (the epoch row). That commit is checked later, when the promoted member
       // starts to accept writes.
       if (first.session?.user === USERS.service && reachesClient && !this.hasStaleAck)
-        this.world.checks.acknowledged(this.member, first);
+        this.system.checks.acknowledged(this.member, first);
       first.finished('committed');
     }
     if (released) this.settleWaiters();
@@ -243,7 +243,7 @@ export class SimulatedMysqld implements Mysqld {
     const { isDeadlocked, stopDelayMs } = this.replication.applier;
     this.replication.stopReceiver();
     this.replication.applier.stop();
-    this.world.history?.note(
+    this.system.history?.note(
       this.member.name,
       this.hung.length === 0
         ? 'stops'
@@ -256,10 +256,10 @@ export class SimulatedMysqld implements Mysqld {
         this.#finished(session, session.running.statement, ER_SERVER_SHUTDOWN);
     }
     this.release();
-    this.world.checks.changed(this.member);
+    this.system.checks.changed(this.member);
     // A shutdown kills a deadlocked worker.
-    const takesMs = (isDeadlocked ? 0 : stopDelayMs) + this.world.random.spread(...STOPS_MS);
-    this.world.timeline.after(takesMs, () => this.member.end('process'), this.process);
+    const takesMs = (isDeadlocked ? 0 : stopDelayMs) + this.system.random.spread(...STOPS_MS);
+    this.system.timeline.after(takesMs, () => this.member.end('process'), this.process);
   }
 
   ended(how: 'process' | 'machine'): void {
@@ -269,8 +269,8 @@ export class SimulatedMysqld implements Mysqld {
     for (const session of this.sessions.values()) {
       if (!session.alive) continue;
       if (how === 'process')
-        this.world.network.send(session.toPeer, () => session.loss(), session.peer);
-      else this.world.timeline.after(KEEPALIVE_MS, () => session.loss(), session.peer, 'packet');
+        this.system.network.send(session.toPeer, () => session.loss(), session.peer);
+      else this.system.timeline.after(KEEPALIVE_MS, () => session.loss(), session.peer, 'packet');
     }
   }
 }

@@ -1,4 +1,4 @@
-import type { Handler, Mysqld, World } from '../model.ts';
+import type { Handler, Mysqld, SimulatedSystem } from '../model.ts';
 import { blockedSessions, fileWaitMs } from './hung-files.ts';
 
 /* Models heavy client load. The load follows each new primary, as real applications do. */
@@ -11,22 +11,22 @@ const STARVES_MS = 2500;
 const SESSIONS = 500;
 
 type Kind = 'busy' | 'overload' | 'starvation';
-const loads = new WeakMap<World, { readonly kind: Kind; readonly until: number }>();
+const loads = new WeakMap<SimulatedSystem, { readonly kind: Kind; readonly until: number }>();
 
-function loadOn({ world, isOpen }: Mysqld): Kind | undefined {
-  const load = loads.get(world);
-  return isOpen && load !== undefined && world.timeline.now < load.until ? load.kind : undefined;
+function loadOn({ system, isOpen }: Mysqld): Kind | undefined {
+  const load = loads.get(system);
+  return isOpen && load !== undefined && system.timeline.now < load.until ? load.kind : undefined;
 }
 
-export function beginLoad(world: World, kind: Kind, forMs: number): void {
-  const { timeline } = world;
-  loads.set(world, { kind, until: timeline.now + forMs });
+export function beginLoad(system: SimulatedSystem, kind: Kind, forMs: number): void {
+  const { timeline } = system;
+  loads.set(system, { kind, until: timeline.now + forMs });
   if (kind !== 'starvation') return;
   for (let at = RUNS_MS; at < forMs; at += RUNS_MS + STARVES_MS)
-    timeline.after(at, () => starve(world));
+    timeline.after(at, () => starve(system));
 }
 
-function starve({ members, timeline }: World): void {
+function starve({ members, timeline }: SimulatedSystem): void {
   for (const { mysqld } of members) {
     if (mysqld === undefined || loadOn(mysqld) !== 'starvation') continue;
     timeline.pause(mysqld.process);
@@ -39,10 +39,10 @@ function starve({ members, timeline }: World): void {
  * delayed, to model lock contention.
  */
 export function whenAdmitted(mysqld: Mysqld, work: () => void): void {
-  const { world, member, process } = mysqld;
+  const { system, member, process } = mysqld;
   if (loadOn(mysqld) !== 'overload') return member.whenDisk(work);
-  const waitMs = QUEUE_MS - (world.timeline.now % QUEUE_MS);
-  world.timeline.after(waitMs, () => member.whenDisk(work), process);
+  const waitMs = QUEUE_MS - (system.timeline.now % QUEUE_MS);
+  system.timeline.after(waitMs, () => member.whenDisk(work), process);
 }
 
 export const sampleLoad: Handler = (mysqld, _, { done }) => {

@@ -29,16 +29,16 @@ const mustStop = (thread: 'IO' | 'SQL'): Outcome => ({
  * conformance test verifies this against real MySQL.
  */
 export const stopReplica: Handler = (mysqld, session, { sql, done }) => {
-  const { replication, world, member } = mysqld;
+  const { replication, system, member } = mysqld;
   if (sql.includes('IO_THREAD')) {
     const awaitsGreeting =
       replication.receiver === 'connecting' &&
       member.disk.source?.proxy !== undefined &&
       member.proxy.process.pausedAt !== undefined;
     replication.stopReceiver();
-    replication.stoppedAt = session.running?.sentAt ?? world.timeline.now;
-    world.history?.note(member.name, 'stops its receiver');
-    if (awaitsGreeting) world.timeline.after(GREETING_MS, () => done(OK), mysqld.process);
+    replication.stoppedAt = session.running?.sentAt ?? system.timeline.now;
+    system.history?.note(member.name, 'stops its receiver');
+    if (awaitsGreeting) system.timeline.after(GREETING_MS, () => done(OK), mysqld.process);
     else done(OK);
     return;
   }
@@ -49,19 +49,19 @@ export const stopReplica: Handler = (mysqld, session, { sql, done }) => {
       () => {
         replication.stopReceiver();
         replication.applier.stop();
-        world.history?.note(member.name, 'stops receiver and applier');
+        system.history?.note(member.name, 'stops receiver and applier');
         done(OK);
       },
     );
   const { stopDelayMs } = replication.applier;
   if (stopDelayMs === 0) return stop();
-  world.history?.note(member.name, 'waits for the rest of a transaction before its applier stops');
-  world.timeline.after(stopDelayMs, stop, mysqld.process);
+  system.history?.note(member.name, 'waits for the rest of a transaction before its applier stops');
+  system.timeline.after(stopDelayMs, stop, mysqld.process);
 };
 
 /** Models START REPLICA for the receiver, the applier or both. */
 export const startReplica: Handler = (mysqld, _, { sql, done }) => {
-  const { replication, world, member } = mysqld;
+  const { replication, system, member } = mysqld;
   if (member.disk.source === undefined) {
     done({ errno: 1200, message: 'The server is not configured as replica' });
     return;
@@ -72,11 +72,11 @@ export const startReplica: Handler = (mysqld, _, { sql, done }) => {
     ...(sql.includes('SQL_THREAD') ? [] : ['receiver']),
     ...(sql.includes('IO_THREAD') ? [] : ['applier']),
   ];
-  world.history?.note(
+  system.history?.note(
     member.name,
     `starts its ${threads.join(' and ')}, source ${member.disk.source.host}`,
   );
-  world.checks.changed(member);
+  system.checks.changed(member);
   done(OK);
 };
 
@@ -86,7 +86,7 @@ export const startReplica: Handler = (mysqld, _, { sql, done }) => {
  * operator's failover state.
  */
 export const changeSource: Handler = (mysqld, session, { sql, values, done }) => {
-  const { member, replication, world } = mysqld;
+  const { member, replication, system } = mysqld;
   if (sql.endsWith(`FOR CHANNEL '${EPOCH_CHANNEL}'`)) {
     changePromise(mysqld, sql, done);
     return;
@@ -97,18 +97,18 @@ export const changeSource: Handler = (mysqld, session, { sql, values, done }) =>
   else if (auto && replication.applier.running) done(mustStop('SQL'));
   else {
     if (!replication.applier.running) {
-      world.checks.dropped(member);
+      system.checks.dropped(member);
       member.dropRelay();
     }
     const isLate =
-      world.timeline.now - Math.min(session.running?.sentAt ?? 0, replication.stoppedAt) > LATE_MS;
-    if (host === FENCED_HOST && !isLate && world.initialized && !followsFenced(mysqld))
-      world.checks.fenced(
+      system.timeline.now - Math.min(session.running?.sentAt ?? 0, replication.stoppedAt) > LATE_MS;
+    if (host === FENCED_HOST && !isLate && system.initialized && !followsFenced(mysqld))
+      system.checks.fenced(
         member,
-        world.members.filter(
+        system.members.filter(
           (one) =>
             one.reachable(session.toPeer.to, LATELY_MS) &&
-            world.timeline.now - (one.respondedAt.get(session.toPeer.to) ?? -Infinity) < LATELY_MS,
+            system.timeline.now - (one.respondedAt.get(session.toPeer.to) ?? -Infinity) < LATELY_MS,
         ),
       );
     const port = sql.includes('SOURCE_PORT')
@@ -120,7 +120,7 @@ export const changeSource: Handler = (mysqld, session, { sql, values, done }) =>
 };
 
 function storeSource(
-  { member, world }: Mysqld,
+  { member, system }: Mysqld,
   endpoint: Endpoint,
   enablesAutoPosition: boolean,
 ): void {
@@ -129,7 +129,7 @@ function storeSource(
   const autoPosition = enablesAutoPosition || member.disk.source?.autoPosition === true;
   member.disk.source = { host, port, autoPosition, proxy: route?.proxy };
   const via = route === undefined ? '' : ', through its sync proxy';
-  world.history?.note(member.name, `changes its replication source to ${host}${via}`);
+  system.history?.note(member.name, `changes its replication source to ${host}${via}`);
 }
 
 /**
@@ -137,13 +137,13 @@ function storeSource(
  * sets this up only to roll back a partially received transaction, so no client write depends on
  * that replication connection.
  */
-function followsFenced({ member, world }: Mysqld): boolean {
-  const index = world.addresses.findIndex(({ host }) => host === member.disk.source?.host);
-  const source = world.members[index]?.disk;
+function followsFenced({ member, system }: Mysqld): boolean {
+  const index = system.addresses.findIndex(({ host }) => host === member.disk.source?.host);
+  const source = system.members[index]?.disk;
   return source?.source?.host === FENCED_HOST && source.row?.serverUuid !== source.uuid;
 }
 
-function changePromise({ member, world }: Mysqld, sql: string, done: Done): void {
+function changePromise({ member, system }: Mysqld, sql: string, done: Done): void {
   const before = member.disk.promise;
   if (before === undefined && sql.includes('RELAY_LOG_POS')) {
     done({ errno: 1380, message: 'Failed initializing relay log position' });
@@ -162,18 +162,18 @@ function changePromise({ member, world }: Mysqld, sql: string, done: Done): void
   };
   if (starts !== undefined) return done(OK);
   if (guarantor !== undefined) {
-    world.history?.note(member.name, `its guarantor is ${guarantor || 'cleared'}`);
+    system.history?.note(member.name, `its guarantor is ${guarantor || 'cleared'}`);
     return done(OK);
   }
   if (unlogged !== undefined) {
-    world.history?.note(
+    system.history?.note(
       member.name,
       `its mark for unlogged data is ${unlogged.split('|')[0] ?? ''}`,
     );
     return done(OK);
   }
   const mark = sql.includes("'errant-") ? 'is marked as errant' : 'leaves the quorum';
-  world.history?.note(
+  system.history?.note(
     member.name,
     sql.includes('SOURCE_HOST') ? `promises ${host.split('.')[0] ?? ''}` : mark,
   );

@@ -44,8 +44,8 @@ export class SimulatedReplication implements Replication {
     this.applier = new SimulatedApplier(mysqld);
   }
 
-  get #world(): Mysqld['world'] {
-    return this.#mysqld.world;
+  get #system(): Mysqld['system'] {
+    return this.#mysqld.system;
   }
 
   // The receiver
@@ -58,13 +58,13 @@ export class SimulatedReplication implements Replication {
   }
 
   stopReceiver(error = this.receiverError): void {
-    this.stoppedAt = this.#world.timeline.now;
+    this.stoppedAt = this.#system.timeline.now;
     if (!this.applier.running) this.stoppedWithBacklog = this.#mysqld.member.disk.relay.length > 0;
     this.receiver = 'off';
     this.receiverError = error;
     this.#leave();
     if (this.#retry !== undefined) this.#retry.call = undefined;
-    this.#world.checks.changed(this.#mysqld.member);
+    this.#system.checks.changed(this.#mysqld.member);
   }
 
   #leave(): void {
@@ -77,7 +77,7 @@ export class SimulatedReplication implements Replication {
 
   #hangUp(stream: Stream): void {
     const { up, source } = stream;
-    this.#world.network.send(up, () => source.replication.forget(stream), source.process);
+    this.#system.network.send(up, () => source.replication.forget(stream), source.process);
   }
 
   #endStream(): void {
@@ -97,12 +97,12 @@ export class SimulatedReplication implements Replication {
     if (this.receiver === 'off') return;
     const { member, process } = this.#mysqld;
     const host = member.disk.source?.host ?? '';
-    const source = member.world.addresses.findIndex(({ host: name }) => name === host);
-    const target = member.world.members[source];
+    const source = member.system.addresses.findIndex(({ host: name }) => name === host);
+    const target = member.system.members[source];
     // A fenced member's source is a placeholder host that does not exist, so its receiver never
     // connects.
     if (target === undefined) return;
-    this.#retry = this.#world.timeline.after(NET_TIMEOUT_MS, () => this.#connect(), process);
+    this.#retry = this.#system.timeline.after(NET_TIMEOUT_MS, () => this.#connect(), process);
     const up: Way = { from: member.index, to: source, last: 0 };
     const down: Way = { from: source, to: member.index, last: 0 };
     const attempt = this.#retry;
@@ -117,11 +117,11 @@ export class SimulatedReplication implements Replication {
       const served = target.mysqld?.replication.streams.get(member.index);
       if (served?.up === up) this.#hangUp(served);
       const notice = (): void => (this.#stream?.up === up ? this.lost(this.#stream) : refuse());
-      this.#world.timeline.after(0, notice, process, 'packet');
+      this.#system.timeline.after(0, notice, process, 'packet');
     };
     const proxy = isProxied ? member.proxy.accept(reset) : undefined;
     const request = (): void => this.#request(target, { up, down, proxy, current }, refuse);
-    this.#sendAcknowledgment(proxy, () => this.#world.network.send(up, request, KERNEL));
+    this.#sendAcknowledgment(proxy, () => this.#system.network.send(up, request, KERNEL));
   }
 
   /** Handles the arrival of this replica's connection request at the source's machine. */
@@ -131,7 +131,7 @@ export class SimulatedReplication implements Replication {
     if (mysqld === undefined || mysqld.stopping)
       return sendToReplica({ ...connection, replica }, refuse);
     const serve = (): void => mysqld.replication.serve(replica, connection);
-    this.#world.timeline.after(0.05, serve, mysqld.process, 'packet');
+    this.#system.timeline.after(0.05, serve, mysqld.process, 'packet');
   }
 
   /** Sends a packet that the source may treat as an acknowledgment of the whole relay log. */
@@ -140,7 +140,7 @@ export class SimulatedReplication implements Replication {
     const covered = volatileTail(member);
     if (this.#skipsSyncs) for (const transaction of covered) transaction.receivers |= member.bit;
     const forward = (): void => {
-      this.#world.checks.acknowledgmentSent(member, covered);
+      this.#system.checks.acknowledgmentSent(member, covered);
       send();
     };
     if (proxy === undefined) forward();
@@ -153,7 +153,11 @@ export class SimulatedReplication implements Replication {
 
   #refused(attempt: Entry): void {
     attempt.call = undefined;
-    this.#retry = this.#world.timeline.after(RETRY_MS, () => this.#connect(), this.#mysqld.process);
+    this.#retry = this.#system.timeline.after(
+      RETRY_MS,
+      () => this.#connect(),
+      this.#mysqld.process,
+    );
   }
 
   serve(replica: Mysqld, { up, down, proxy, current }: Connection): void {
@@ -168,7 +172,7 @@ export class SimulatedReplication implements Replication {
       proxy,
       sent: member.disk.purgedUntil,
       sending: true,
-      connectedAt: this.#world.timeline.now,
+      connectedAt: this.#system.timeline.now,
       had,
       isSemiSync: replica.replication.isSemiSync,
     };
@@ -201,19 +205,19 @@ export class SimulatedReplication implements Replication {
     if (this.#retry !== undefined) this.#retry.call = undefined;
     this.receiver = 'on';
     this.#stream = stream;
-    this.#dataAt = this.#world.timeline.now;
+    this.#dataAt = this.#system.timeline.now;
     // Each connection rotates the relay log, which syncs the closed file (verified on MySQL 9.7.4).
     rotateRelayLog(this.#mysqld.member);
     // Discard any incomplete transaction at the end of the relay log. Real MySQL rolls that
     // transaction back when a new connection, to any source, delivers its first binlog event.
     this.#mysqld.member.disk.endsIncomplete = false;
     this.#watchSilence(stream);
-    this.#world.checks.changed(this.#mysqld.member);
+    this.#system.checks.changed(this.#mysqld.member);
   }
 
   /** Models replica_net_timeout: reconnects if the source has sent nothing for that long. */
   #watchSilence(stream: Stream): void {
-    this.#world.timeline.after(
+    this.#system.timeline.after(
       NET_TIMEOUT_MS,
       () => {
         if (this.#stream !== stream || this.receiver !== 'on') return;
@@ -234,14 +238,14 @@ export class SimulatedReplication implements Replication {
     if (this.#dataAt === undefined) return undefined;
     const silentMs = this.#silentMs();
     const { at, by } = this.#mysqld.member.clockJump;
-    return silentMs + (at >= this.#world.timeline.now - silentMs ? by : 0);
+    return silentMs + (at >= this.#system.timeline.now - silentMs ? by : 0);
   }
 
   /**
    * The time since data last arrived from the source, by a monotonic clock. 0 if none has arrived.
    */
   #silentMs(): number {
-    const { now } = this.#world.timeline;
+    const { now } = this.#system.timeline;
     const stream = this.#stream;
     if (this.#dataAt === undefined) return 0;
     if (stream !== undefined) this.#dataAt = Math.max(this.#dataAt, lastHeartbeat(stream, now));
@@ -277,7 +281,7 @@ export class SimulatedReplication implements Replication {
   receive(stream: Stream, transaction: Transaction, index: number): void {
     if (this.#stream !== stream) return;
     const { member } = this.#mysqld;
-    this.#dataAt = this.#world.timeline.now;
+    this.#dataAt = this.#system.timeline.now;
     if (member.disk.crashesEarly && this.applier.running) return member.end('process');
     this.queueingSince ??= this.#dataAt;
     member.whenDisk(() => {
@@ -301,7 +305,7 @@ export class SimulatedReplication implements Replication {
         if (stream.sending) source.replication.acknowledge(stream, index);
       };
       this.#sendAcknowledgment(stream.proxy, () =>
-        this.#world.network.send(up, arrive, source.process),
+        this.#system.network.send(up, arrive, source.process),
       );
     });
   }
@@ -325,6 +329,6 @@ export class SimulatedReplication implements Replication {
     if (this.receiver === 'off') return;
     this.receiver = 'connecting';
     this.#connect();
-    this.#world.checks.changed(this.#mysqld.member);
+    this.#system.checks.changed(this.#mysqld.member);
   }
 }

@@ -8,7 +8,7 @@ import { describe, type Transaction } from './transaction.ts';
  * primary's binary log. The real operator code decides where to truncate.
  */
 
-const WAIT_MS = { order: 5000, outage: 1000, partition: 600_000 };
+const WAIT_MS = { command: 5000, outage: 1000, partition: 600_000 };
 const POLL_MS = 200;
 const STEP_MS = [1, 60] as const;
 const KILL_MS = [1, 1000] as const;
@@ -24,24 +24,24 @@ const GTID_BYTES = 69;
 
 /** Models the user variables that carry the members' rewind requests and the operator's command. */
 const requests = new WeakMap<Mysqld, Map<ModelMember, string>>();
-const orders = new WeakMap<object, string>();
+const commands = new WeakMap<object, string>();
 
 export const listRequests: Handler = (mysqld, _, { done }) =>
   done({ rows: [...(requests.get(mysqld)?.values() ?? [])].map((request) => ({ request })) });
 
-export const setOrder: Handler = (_, session, { values, done }) => {
-  orders.set(session, String(values[0]));
+export const setCommand: Handler = (_, session, { values, done }) => {
+  commands.set(session, String(values[0]));
   done(OK);
 };
 
-export const requestKill: Handler = ({ member, world, process }, _, { done }) => {
+export const requestKill: Handler = ({ member, system, process }, _, { done }) => {
   done(OK);
   if (!member.rewinds) return;
   const kill = (): void => {
     member.disk.isKillRequested = true;
     member.end('process');
   };
-  member.whenDisk(() => world.timeline.after(world.random.between(...KILL_MS), kill, process));
+  member.whenDisk(() => system.timeline.after(system.random.between(...KILL_MS), kill, process));
 };
 
 const hex = (value: number, bytes: number): string =>
@@ -63,11 +63,11 @@ function listed({ uuid, number }: Transaction, offset: number): string {
   return `${offset}:${header}${body}${BEGIN},`;
 }
 
-function isLagging({ member, replication, superReadOnly, world }: Mysqld): boolean {
+function isLagging({ member, replication, superReadOnly, system }: Mysqld): boolean {
   const { receiver, applier } = replication;
   const [applying] = applier.running || applier.error !== '' ? member.disk.relay : [];
   if (!superReadOnly || receiver !== 'off' || applying === undefined) return false;
-  return world.timeline.now - applying.loggedAt >= WAIT_MS.order;
+  return system.timeline.now - applying.loggedAt >= WAIT_MS.command;
 }
 
 /**
@@ -96,28 +96,29 @@ export class Rewind {
   }
 
   start(most = LISTED): void {
-    const { name, disk, world } = this.#member;
+    const { name, disk, system } = this.#member;
     const { log, uuid } = disk;
     const from = Math.max(disk.lastLogFrom, disk.purgedUntil, log.length - most);
     const list = log.slice(from).map((one, index) => listed(one, (from + index) * BYTES));
-    const askedAt = world.timeline.now;
+    const askedAt = system.timeline.now;
     const id = `${name}-${askedAt}`;
     const request = `${id} ${name} ${uuid} ${log.length * BYTES} ${most} ${list.join('')}`;
     let since = askedAt;
     const poll = (): void => {
-      const { now } = world.timeline;
+      const { now } = system.timeline;
       const peers = this.#send(request);
       const words = peers
-        .map(({ lockHolder }) => lockHolder && orders.get(lockHolder)?.split(' '))
+        .map(({ lockHolder }) => lockHolder && commands.get(lockHolder)?.split(' '))
         .find((one) => one?.[0] === id);
-      const order = words?.at(-1);
-      if (order === 'more') return this.start(most * 8);
-      if (order !== undefined) return this.#obey(Number(order) / BYTES, words?.[1] === 'reusable');
-      if (peers.filter(isLagging).length === world.members.length - 1) return this.end();
+      const command = words?.at(-1);
+      if (command === 'more') return this.start(most * 8);
+      if (command !== undefined)
+        return this.#obey(Number(command) / BYTES, words?.[1] === 'reusable');
+      if (peers.filter(isLagging).length === system.members.length - 1) return this.end();
       if (this.#wasRequested && peers.length === 0 && now - askedAt < WAIT_MS.partition)
         since = now;
-      const isOutage = !this.#wasRequested && peers.length < world.members.length - 1;
-      if (now - since > (isOutage ? WAIT_MS.outage : WAIT_MS.order)) return this.end();
+      const isOutage = !this.#wasRequested && peers.length < system.members.length - 1;
+      if (now - since > (isOutage ? WAIT_MS.outage : WAIT_MS.command)) return this.end();
       this.#after(POLL_MS, poll);
     };
     this.#after(POLL_MS, poll);
@@ -127,7 +128,7 @@ export class Rewind {
   end(): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    for (const { mysqld } of this.#member.world.members)
+    for (const { mysqld } of this.#member.system.members)
       if (mysqld !== undefined) requests.get(mysqld)?.delete(this.#member);
     this.#done();
   }
@@ -137,8 +138,8 @@ export class Rewind {
    * @returns the servers that received it
    */
   #send(request: string): readonly Mysqld[] {
-    const { world, index } = this.#member;
-    const peers = world.members.flatMap((one) =>
+    const { system, index } = this.#member;
+    const peers = system.members.flatMap((one) =>
       one.reachable(index, 0) ? (one.mysqld ?? []) : [],
     );
     for (const peer of peers)
@@ -150,7 +151,7 @@ export class Rewind {
   }
 
   #after(ms: number, call: () => void): void {
-    this.#member.world.timeline.after(ms, () => {
+    this.#member.system.timeline.after(ms, () => {
       if (!this.#isOver) call();
     });
   }
@@ -168,7 +169,7 @@ export class Rewind {
         disk.spare = spare;
         checkSpare(this.#member);
       }
-      this.#after(this.#member.world.random.between(...STEP_MS), next);
+      this.#after(this.#member.system.random.between(...STEP_MS), next);
     };
     next();
   }
@@ -203,9 +204,9 @@ function checkSpare({ name, disk, bit }: ModelMember): void {
  * yet. Otherwise, its changes remain in the data, and its GTID counts as purged.
  */
 function truncate(member: ModelMember, index: number): void {
-  const { disk, world, name, bit } = member;
+  const { disk, system, name, bit } = member;
   const tail = disk.log.splice(index);
-  world.history?.note(name, `is rewound: drops ${tail.map(describe).join(', ')}`);
+  system.history?.note(name, `is rewound: drops ${tail.map(describe).join(', ')}`);
   for (const transaction of tail) {
     checkCut(member, transaction);
     if (disk.content.has(transaction)) disk.purged = disk.purged.with(transaction);
@@ -213,9 +214,9 @@ function truncate(member: ModelMember, index: number): void {
   }
 }
 
-function checkCut({ name, disk, saved, world }: ModelMember, transaction: Transaction): void {
+function checkCut({ name, disk, saved, system }: ModelMember, transaction: Transaction): void {
   const cuts = `${name} cuts ${describe(transaction)}`;
-  if (transaction.kept && !world.checks.lossAccepted)
+  if (transaction.kept && !system.checks.lossAccepted)
     throw new Violation('no acknowledged write is lost', `${cuts}, which a client has seen`);
   if (!saved.has(transaction))
     throw new Violation('errant transactions are saved', `${cuts}, which is not saved`);

@@ -8,7 +8,7 @@ import {
 } from '../../../operator/mysql/session.ts';
 import type { Way } from '../environment/network.ts';
 import { KERNEL, type Entry, type Process } from '../environment/timeline.ts';
-import type { ModelMember, World, Mysqld } from '../model.ts';
+import type { ModelMember, SimulatedSystem, Mysqld } from '../model.ts';
 import { ModelError, type Outcome, type ServerSession } from './protocol.ts';
 
 /** The process that opens a connection, and its host. */
@@ -35,9 +35,9 @@ const OFFLINE = sessionError('The server is currently in offline mode', {
  * connections. Both the operator and the clients use it.
  */
 export const simulatedSessions =
-  (world: World, caller: Caller): OpenSession =>
+  (system: SimulatedSystem, caller: Caller): OpenSession =>
   ({ member: { name }, login, deadlineMs, graceMs = () => 0 }) => {
-    const member = world.members.find((one) => one.name === name);
+    const member = system.members.find((one) => one.name === name);
     if (member === undefined) throw new Error(`There is no simulated member ${name}.`);
     const { promise, resolve, reject } = Promise.withResolvers<AdminSession>();
     let isOver = false;
@@ -45,7 +45,7 @@ export const simulatedSessions =
       isOver = true;
       deadline.call = undefined;
     };
-    const deadline = world.timeline.after(
+    const deadline = system.timeline.after(
       deadlineMs + graceMs(),
       () => {
         end();
@@ -53,7 +53,7 @@ export const simulatedSessions =
       },
       caller.process,
     );
-    connect(world, caller, { member, user: login.user }, (response) => {
+    connect(system, caller, { member, user: login.user }, (response) => {
       if (isOver && response instanceof ClientSession) response.end();
       end();
       if (response instanceof Error) reject(response);
@@ -72,7 +72,7 @@ interface Wanted {
  * the caller, and is never called if the machine does not respond.
  */
 function connect(
-  { network, timeline }: World,
+  { network, timeline }: SimulatedSystem,
   caller: Caller,
   { member, user }: Wanted,
   callback: (response: ClientSession | Error) => void,
@@ -156,7 +156,7 @@ class ClientSession implements AdminSession {
       reject(LOST);
       return promise;
     }
-    const { timeline, network } = this.#mysqld.world;
+    const { timeline, network } = this.#mysqld.system;
     const deadline = timeline.after(
       deadlineMs + this.graceMs(),
       () =>
@@ -203,7 +203,7 @@ class ClientSession implements AdminSession {
   end(): void {
     if (!this.alive) return;
     this.lose(ENDED);
-    const { world, process } = this.#mysqld;
-    world.network.send(this.#up, () => this.#mysqld.hangUp(this.#server), process);
+    const { system, process } = this.#mysqld;
+    system.network.send(this.#up, () => this.#mysqld.hangUp(this.#server), process);
   }
 }

@@ -14,7 +14,7 @@ import {
 } from '../../../operator/mysql/locks/member-lock.ts';
 import {
   KILL_STATEMENT,
-  ORDER_STATEMENT,
+  COMMAND_STATEMENT,
   REQUESTS_STATEMENT,
 } from '../../../operator/mysql/rewind-messages.ts';
 import {
@@ -57,7 +57,7 @@ import { sampleLoad, whenAdmitted } from './overload.ts';
 import { type ServerSession, type Statement, OK, ModelError } from './protocol.ts';
 import { rotateRelayLog } from './relay-log.ts';
 import { changeSource, startReplica, stopReplica } from './replica-statements.ts';
-import { listRequests, requestKill, setOrder } from './rewind.ts';
+import { listRequests, requestKill, setCommand } from './rewind.ts';
 import { asRow, statusOf } from './status-row.ts';
 import { setGlobal } from './variables.ts';
 import { commitNothing, find, write, writeEpochRow, writeSchema } from './writes.ts';
@@ -119,9 +119,9 @@ const kill: Handler = (mysqld, session, { sql, values, done }) => {
   if (victim === undefined) done({ errno: 1094, message: 'Unknown thread id' });
   else {
     if (victim.user === USERS.operator && victim.peer !== session.peer)
-      mysqld.world.checks.ended(
+      mysqld.system.checks.ended(
         mysqld.member,
-        mysqld.world.lease.heldLately(session.peer.name, mysqld.world.timeline.now),
+        mysqld.system.lease.heldLately(session.peer.name, mysqld.system.timeline.now),
       );
     mysqld.endSession(victim);
     done(OK);
@@ -283,7 +283,7 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
  * those that need no lock.
  */
 const CHANGES: readonly (readonly [beginning: string, Handler])[] = [
-  [ORDER_STATEMENT, setOrder],
+  [COMMAND_STATEMENT, setCommand],
   [KILL_STATEMENT, requestKill],
   ['SET GLOBAL gtid_purged = ?', addPurged],
   ['SET GLOBAL ', setGlobal],
@@ -327,20 +327,20 @@ export function execute(mysqld: Mysqld, session: ServerSession, statement: State
   known.set(statement.sql, found);
   const [kind, handler] = found;
   if (mysqld.lockHolder === session)
-    mysqld.member.respondedAt.set(session.toPeer.to, mysqld.world.timeline.now);
+    mysqld.member.respondedAt.set(session.toPeer.to, mysqld.system.timeline.now);
   if (kind === 'query') {
     handler(mysqld, session, statement);
     return;
   }
-  const { world, member } = mysqld;
-  world.timeline.after(
-    world.random.between(...TAKES_MS),
+  const { system, member } = mysqld;
+  system.timeline.after(
+    system.random.between(...TAKES_MS),
     () => {
       if (session.user === USERS.operator) {
-        world.watchStatement(member, session, statement.sql);
+        system.watchStatement(member, session, statement.sql);
         if (!mysqld.process.alive) return;
         if (kind === 'change' && !mayChange(mysqld, session, statement.sql))
-          world.checks.withoutLock(member, statement.sql);
+          system.checks.withoutLock(member, statement.sql);
       }
       handler(mysqld, session, statement);
     },

@@ -64,7 +64,7 @@ export function statusOf(member: ModelMember): RawStatus {
             queueing:
               queueingSince === undefined
                 ? null
-                : (member.world.timeline.now - queueingSince) * 1000,
+                : (member.system.timeline.now - queueingSince) * 1000,
           },
     applier:
       disk.source === undefined

@@ -14,7 +14,7 @@ export function lastHeartbeat(
   const stops = [
     source.process.pausedAt,
     proxy?.process.pausedAt,
-    replica.world.network.cutSince(source.member.index, replica.member.index),
+    replica.system.network.cutSince(source.member.index, replica.member.index),
   ];
   const until = Math.min(now, ...stops.filter((at) => at !== undefined));
   return connectedAt + Math.floor(Math.max(0, until - connectedAt) / HEARTBEAT_MS) * HEARTBEAT_MS;
@@ -25,7 +25,7 @@ export function sendToReplica(
   { replica, down, proxy }: Pick<Stream, 'replica' | 'down' | 'proxy'>,
   call: () => void,
 ): void {
-  const { network, timeline } = replica.world;
+  const { network, timeline } = replica.system;
   if (proxy === undefined) network.send(down, call, replica.process);
   else network.send(down, () => timeline.after(0, call, replica.process, 'packet'), proxy.process);
 }

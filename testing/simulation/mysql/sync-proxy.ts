@@ -30,13 +30,13 @@ export class SimulatedProxy implements ModelProxy {
   readonly #connections = new Set<Forwarding>();
 
   constructor(member: ModelMember) {
-    const { name, index, world } = member;
+    const { name, index, system } = member;
     this.#member = member;
-    this.routes = proxyRoutes(name, world.addresses, { host: `sync-${index}.test`, port: 3310 });
+    this.routes = proxyRoutes(name, system.addresses, { host: `sync-${index}.test`, port: 3310 });
   }
 
   get isListening(): boolean {
-    return this.isDeployed && this.#member.world.timeline.now >= this.downUntil;
+    return this.isDeployed && this.#member.system.timeline.now >= this.downUntil;
   }
 
   accept(onReset: () => void): ProxyConnection {
@@ -48,13 +48,13 @@ export class SimulatedProxy implements ModelProxy {
   }
 
   report(): SyncProxyReport {
-    const { world } = this.#member;
+    const { system } = this.#member;
     let since = Infinity;
     for (const { syncingSince } of this.#connections) since = Math.min(since, syncingSince);
     return {
       syncError: knowsGap(this.#member) ? 'syncing the relay log failed: EIO' : null,
       isStopping: false,
-      syncingMs: since === Infinity ? null : world.timeline.now - since,
+      syncingMs: since === Infinity ? null : system.timeline.now - since,
       syncs: 0,
       syncMs: 0,
     };
@@ -110,30 +110,32 @@ class Forwarding implements ProxyConnection {
   }
 
   #after(ms: number, call: () => void): void {
-    this.#member.world.timeline.after(ms, call, this.process);
+    this.#member.system.timeline.after(ms, call, this.process);
   }
 
   #beginSync(): void {
-    const { disk, proxy, world } = this.#member;
+    const { disk, proxy, system } = this.#member;
     const group = this.#held.splice(0);
     if (this.#file === disk.relayFile && disk.unsynced.length === 0) return this.#forward(group);
     const readsBack = this.#file === undefined;
     if (readsBack) knownGaps.set(this.process, disk.gap);
     this.#file = disk.relayFile;
     const covered = unsyncedIn(this.#member, this.#file);
-    this.syncingSince = world.timeline.now;
-    this.#after(proxy.syncMs * world.random.between(0.5, 1.5), () => this.#endSync(group, covered));
+    this.syncingSince = system.timeline.now;
+    this.#after(proxy.syncMs * system.random.between(0.5, 1.5), () =>
+      this.#endSync(group, covered),
+    );
   }
 
   #endSync(group: readonly (() => void)[], covered: readonly Transaction[]): void {
-    const { disk, diskHangs, name, proxy, world } = this.#member;
+    const { disk, diskHangs, name, proxy, system } = this.#member;
     if (diskHangs) return this.#after(HUNG_MS, () => this.#endSync(group, covered));
     this.syncingSince = Infinity;
     if (
-      world.timeline.now < proxy.failsUntil &&
+      system.timeline.now < proxy.failsUntil &&
       covered.some((one) => disk.unsynced.includes(one))
     ) {
-      world.history?.note(name, 'a sync of its relay log fails');
+      system.history?.note(name, 'a sync of its relay log fails');
       failSync(this.#member);
       knownGaps.set(this.process, disk.gap);
       return this.reset();

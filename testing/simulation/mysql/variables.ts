@@ -50,12 +50,12 @@ export const setGlobal: Handler = (mysqld, session, { sql, done }) => {
 function assignAll(mysqld: Mysqld, sql: string, done: Done): void {
   for (const [, name = '', value = ''] of sql.matchAll(/(?:GLOBAL )?(\w+) = ('[^']*'|\w+|\?)/g))
     assign(mysqld, name, value);
-  mysqld.world.history?.note(
+  mysqld.system.history?.note(
     mysqld.member.name,
     sql.replaceAll('SET GLOBAL ', '').replaceAll('GLOBAL ', '').toLowerCase(),
   );
   mysqld.settleWaiters();
-  mysqld.world.checks.changed(mysqld.member);
+  mysqld.system.checks.changed(mysqld.member);
   done(OK);
 }
 
@@ -72,7 +72,7 @@ function assign(mysqld: Mysqld, name: string, value: string): void {
       mysqld.offline = value === 'ON';
       if (mysqld.offline) killLongWriter(mysqld);
       if (mysqld.offline) mysqld.closeOffline();
-      else mysqld.world.checks.letIn(mysqld.member);
+      else mysqld.system.checks.letIn(mysqld.member);
       return;
     case 'rpl_semi_sync_source_enabled':
       mysqld.source = value === 'ON';
@@ -100,7 +100,7 @@ function assign(mysqld: Mysqld, name: string, value: string): void {
 }
 
 function becomeReadOnly(mysqld: Mysqld, waitMs: number, done: Done): void {
-  const { world, member } = mysqld;
+  const { system, member } = mysqld;
   const before = mysqld.readOnly;
   let over = false;
   mysqld.superReadOnly = true;
@@ -111,13 +111,13 @@ function becomeReadOnly(mysqld: Mysqld, waitMs: number, done: Done): void {
     if (over) return;
     over = true;
     mysqld.readOnly = mysqld.superReadOnly = true;
-    world.history?.note(member.name, 'super_read_only = on');
-    world.checks.changed(member);
+    system.history?.note(member.name, 'super_read_only = on');
+    system.checks.changed(member);
     done(OK);
   });
   if (over) return;
-  world.history?.note(member.name, 'super_read_only = on waits for pending commits');
-  world.timeline.after(
+  system.history?.note(member.name, 'super_read_only = on waits for pending commits');
+  system.timeline.after(
     waitMs,
     () => {
       if (over) return;

@@ -20,7 +20,7 @@ const MARK: Change = { kind: 'mark', key: undefined, row: undefined };
 function newTransaction(mysqld: Mysqld, change: Change): Transaction {
   const { uuid } = mysqld.member.disk;
   const number = mysqld.nextNumber();
-  const loggedAt = mysqld.world.timeline.now;
+  const loggedAt = mysqld.system.timeline.now;
   return { uuid, number, loggedAt, holders: 0, receivers: 0, kept: false, ...change };
 }
 
@@ -31,9 +31,9 @@ function commitLocked(
   { lock, done }: { readonly lock: string; readonly done: Done },
   make: () => Transaction,
 ): void {
-  const { lockedKeys, world, process } = mysqld;
+  const { lockedKeys, system, process } = mysqld;
   if (lockedKeys.has(lock)) {
-    world.timeline.after(ROW_LOCK_MS, () => done(ER_LOCK_WAIT_TIMEOUT), process);
+    system.timeline.after(ROW_LOCK_MS, () => done(ER_LOCK_WAIT_TIMEOUT), process);
     return;
   }
   lockedKeys.add(lock);
@@ -58,14 +58,14 @@ export const find: Handler = (mysqld, _, { done }) => {
  * acknowledgment.
  */
 export const write: Handler = (mysqld, session, { values, done }) => {
-  const { world, member } = mysqld;
+  const { system, member } = mysqld;
   const key = String(values[0]);
   if (mysqld.readOnly || mysqld.superReadOnly) return done(ER_READ_ONLY);
   const isReplay = member.disk.keys.has(key);
   commitLocked(mysqld, session, { lock: key, done }, () => {
     const change: Change = isReplay ? MARK : { kind: 'write', key, row: undefined };
     const transaction = newTransaction(mysqld, change);
-    world.history?.note(
+    system.history?.note(
       member.name,
       `writes ${describe(transaction)}${isReplay ? `, a mark for the replay of ${key}` : ''}`,
     );
@@ -75,7 +75,7 @@ export const write: Handler = (mysqld, session, { values, done }) => {
 
 /** Writes the operator's epoch row. The epoch never decreases. */
 export const writeEpochRow: Handler = (mysqld, session, { values, done }) => {
-  const { world, member } = mysqld;
+  const { system, member } = mysqld;
   const epoch = Number(values[0]);
   if (mysqld.superReadOnly || mysqld.receivesCopy !== undefined) return done(ER_READ_ONLY);
   commitLocked(mysqld, session, { lock: EPOCH_KEY, done }, () => {
@@ -84,8 +84,8 @@ export const writeEpochRow: Handler = (mysqld, session, { values, done }) => {
     const row: Row = isOld
       ? before
       : { epoch, member: String(values[1]), serverUuid: member.disk.uuid };
-    if (!isOld) world.checks.newEpoch(member, row);
-    world.history?.note(member.name, `writes the epoch row ${row.epoch}`);
+    if (!isOld) system.checks.newEpoch(member, row);
+    system.history?.note(member.name, `writes the epoch row ${row.epoch}`);
     return newTransaction(mysqld, isOld ? MARK : { kind: 'epoch', key: undefined, row });
   });
 };
