@@ -24,14 +24,12 @@ const account = (user: string): string => `'${user}'@'%'`;
 type Grant = readonly [privileges: string, database: string, user: string];
 
 async function grant(root: Root, grants: readonly Grant[]): Promise<void> {
-  // If partial_revokes is off, GRANT treats `_` and `%` in database names as wildcards, so escape
-  // those characters. partial_revokes is off on members that still run an older holdfast release.
-  const [isLiteral] = await root<number>('SELECT @@partial_revokes');
+  // The members run with partial_revokes, so GRANT does not take `_` and `%` for wildcards.
   await root(
-    ...grants.map(([privileges, database, user]) => {
-      const name = isLiteral === 1 ? database : database.replaceAll(/[\\_%]/g, '\\$&');
-      return `GRANT ${privileges} ON ${quoted(name)}.* TO ${account(user)}`;
-    }),
+    ...grants.map(
+      ([privileges, database, user]) =>
+        `GRANT ${privileges} ON ${quoted(database)}.* TO ${account(user)}`,
+    ),
   );
 }
 

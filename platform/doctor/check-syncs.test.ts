@@ -34,6 +34,6 @@ test('doctor warns of a direct connection only if it is a fallback', () => {
   ]);
 });
 
-test('doctor accepts the status of an older operator, which reports no syncs', () => {
+test('doctor accepts a member for which the operator reports no syncs', () => {
   assert.deepEqual(findings({}), []);
 });

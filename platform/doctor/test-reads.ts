@@ -5,13 +5,11 @@ import {
   type SelfReport,
 } from '../../common/health/self-test.ts';
 import type { Endpoint } from '../../common/mysql/members.ts';
-import { error, ok, sentence, warning, type Finding } from './finding.ts';
+import { error, ok, sentence, type Finding } from './finding.ts';
 
 /** The outcome of a read from MySQL through one nginx or gateway. */
 export interface TestRead {
   readonly name: string;
-  /** The HTTP status; undefined without a response. */
-  readonly status?: number;
   readonly failure?: string;
 }
 
@@ -22,22 +20,20 @@ export async function testRead(name: string, endpoint: Endpoint): Promise<TestRe
       { ...endpoint, path: TEST_READ_PATH },
       TEST_READ_MS,
     );
-    if (status === 200) return { name, status };
+    if (status === 200) return { name };
     const isReport = headers['content-type'] === 'application/json';
     const { problem = 'it reached no API process' } = isReport
       ? (JSON.parse(body) as SelfReport)
       : {};
-    return { name, status, failure: problem };
+    return { name, failure: problem };
   } catch (cause) {
     return { name, failure: `there was no response (${(cause as Error).message})` };
   }
 }
 
 export function checkTestReads(reads: readonly TestRead[]): readonly Finding[] {
-  const failed = reads.flatMap(({ name, status, failure }) => {
+  const failed = reads.flatMap(({ name, failure }) => {
     if (failure === undefined) return [];
-    if (status === 404 || status === 401)
-      return [warning('reads', `${name} is too old for a test read.`, 'Finish the upgrade.')];
     const remedy = `Run npx holdfast status, and read npx holdfast logs ${name}.`;
     return [error('reads', sentence(`A read through ${name} failed: ${failure}`), remedy)];
   });
