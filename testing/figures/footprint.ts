@@ -19,24 +19,7 @@ export async function footprint({
   seconds,
   json = false,
 }: Options): Promise<number> {
-  if (process.platform !== 'linux') {
-    throw new Problem(
-      'npm run footprint requires Linux, because it reads memory usage from /proc.',
-      { code: 'UNSUPPORTED_PLATFORM' },
-    );
-  }
-  const { supervisor } = requireRunning(dataDir);
-  const { processes: own, shards = [] } = await requireStatus(dataDir);
-  const processes = [...own];
-  for (const { shard, dataDir: directory = dataDir } of shards.slice(1)) {
-    for (const one of (await requireStatus(directory)).processes)
-      processes.push({ ...one, name: `shard-${shard}/${one.name}` });
-  }
-  const groups = [
-    ...processes.flatMap(({ name, kind, pid }) => (pid === null ? [] : [{ name, kind, pid }])),
-    { name: 'supervisor', kind: 'supervisor', pid: supervisor.pid },
-  ];
-  const measured = await measureFootprint(groups, seconds * 1000);
+  const measured = await measureFootprint(dataDir, seconds * 1000);
   if (json) {
     print(JSON.stringify(measured, undefined, 2));
     return EXIT.ok;
@@ -67,21 +50,31 @@ export interface Footprint {
   readonly cpu: number;
 }
 
-/** A process group, identified by the PID of its leader. */
-export interface MeasuredGroup {
-  readonly name: string;
-  readonly kind: string;
-  readonly pid: number;
-}
-
 /**
- * Measures the resource usage of process groups. Requires Linux.
+ * Measures the resource usage of each process group of a running stack. Requires Linux.
  * @param durationMs the interval over which CPU time is measured
  */
 export async function measureFootprint(
-  groups: readonly MeasuredGroup[],
+  dataDir: string,
   durationMs: number,
 ): Promise<readonly Footprint[]> {
+  if (process.platform !== 'linux') {
+    throw new Problem(
+      'Measuring the footprint requires Linux, because it reads memory usage from /proc.',
+      { code: 'UNSUPPORTED_PLATFORM' },
+    );
+  }
+  const { supervisor } = requireRunning(dataDir);
+  const { processes: own, shards = [] } = await requireStatus(dataDir);
+  const processes = [...own];
+  for (const { shard, dataDir: directory = dataDir } of shards.slice(1)) {
+    for (const one of (await requireStatus(directory)).processes)
+      processes.push({ ...one, name: `shard-${shard}/${one.name}` });
+  }
+  const groups = [
+    ...processes.flatMap(({ name, kind, pid }) => (pid === null ? [] : [{ name, kind, pid }])),
+    { name: 'supervisor', kind: 'supervisor', pid: supervisor.pid },
+  ];
   // Include `pid` itself as well as its process group, because a supervisor that npm started has no
   // process group of its own.
   const members = groups.map(({ pid }) => [

@@ -1,12 +1,9 @@
-import { cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../common/errors/problem.ts';
+import { machineCpuSeconds } from '../runner/cpu.ts';
 
 const MAX_BUSY_CORES = 0.2;
 const WAIT_SECONDS = 60;
-
-const busyMs = (): number =>
-  cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
 
 /**
  * Waits until the CPUs have been idle for one second.
@@ -14,9 +11,9 @@ const busyMs = (): number =>
  */
 export async function untilIdle(say: (text: string) => void, signal: AbortSignal): Promise<void> {
   for (let second = 1; second <= WAIT_SECONDS; second += 1) {
-    const before = busyMs();
+    const before = machineCpuSeconds();
     await sleep(1000, undefined, { signal });
-    const cores = (busyMs() - before) / 1000;
+    const cores = machineCpuSeconds() - before;
     if (cores <= MAX_BUSY_CORES) return;
     if (second % 10 === 1) say(`Waiting for an idle machine: ${cores.toFixed(1)} cores are busy.`);
   }

@@ -34,12 +34,8 @@ async function measureStack(): Promise<Omit<StackFigures, keyof Origin>> {
   const stack = await own.start(signal);
   say('Waiting a minute for the stack to come to rest …');
   await sleep(SETTLE_MS, undefined, { signal }).catch(() => signal.throwIfAborted());
-  const { readySeconds, processes, pid } = await stack.status();
-  const groups = processes.flatMap(({ name, kind, pid: group }) =>
-    group === null ? [] : [{ name, kind, pid: group }],
-  );
-  const supervisor = { name: 'supervisor', kind: 'supervisor', pid };
-  const footprints = await measureFootprint([...groups, supervisor], REST_MS);
+  const { readySeconds } = await stack.status();
+  const footprints = await measureFootprint(own.dataDir, REST_MS);
   return {
     startSeconds: readySeconds ?? NaN,
     mebibytes: footprints.reduce((sum, { pssBytes }) => sum + pssBytes, 0) / 2 ** 20,

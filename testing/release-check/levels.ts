@@ -7,7 +7,7 @@ export const LEVELS = {
 export type Level = keyof typeof LEVELS;
 
 const DATA =
-  /backup|import|migrat|operator|upgrade|rewind|mutants|drills\/sql|split-brain|sync-proxy|durability|schemas|repair|damaged|uninstall|testing\/(shards|workloads)/;
+  /backup|import|migrat|operator|upgrade|rewind|mutants|drills\/sql|split-brain|sync-proxy|durability|schemas|repair|damaged|uninstall|^testing\/(shards|workloads)/;
 const TOOLS = /^(cli|dashboard|packaging)\/|bench|doctor|alerts|monitoring|scale|chaos\/command/;
 
 export function levelOfFile(file: string): Level {

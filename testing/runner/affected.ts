@@ -20,9 +20,16 @@ const AFFECTS_ALL = /^(?:package(?:-lock)?\.json|common\/node-24\.cjs)$/;
 
 const isTest = (file: string): boolean => file.endsWith('.test.ts');
 
+/** The directories whose subdirectories are subjects of their own. */
+const GROUP =
+  /^(?:common\/servers|common|data|platform|testing|drills(?=\/(?:api|harness|sql)\/))\//;
+
 /** A top-level directory, or a part of one that has several subjects. */
-const subjectOf = (file: string): string =>
-  /^(?:(?:common\/servers|common|data|drills|platform|testing)\/)?[^/]+\//.exec(file)?.[0] ?? file;
+function subjectOf(file: string): string {
+  const group = GROUP.exec(file)?.[0] ?? '';
+  const [part = file] = /^[^/]+\/|^[^.]+/.exec(file.slice(group.length)) ?? [];
+  return group + part;
+}
 
 /** Maps each path to the source files that name it. */
 function usersIn(sources: Sources): (file: string) => readonly string[] {

@@ -8,7 +8,14 @@ export const machineCpuSeconds = (): number =>
   cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0) /
   1000;
 
-function statOf(file: string): readonly { pid: number; parent: number; ticks: number }[] {
+interface ProcessTime {
+  readonly pid: number;
+  readonly parent: number;
+  /** Includes the child processes that have exited. */
+  readonly cpuSeconds: number;
+}
+
+function statOf(file: string): readonly ProcessTime[] {
   try {
     const text = readFileSync(file, 'utf8');
     const fields = text
@@ -17,21 +24,26 @@ function statOf(file: string): readonly { pid: number; parent: number; ticks: nu
       .map(Number);
     // utime, stime, cutime and cstime in proc(5).
     const ticks = fields.slice(11, 15).reduce((a, b) => a + b);
-    return [{ pid: Number.parseInt(text), parent: fields[1] ?? 0, ticks }];
+    return [
+      { pid: Number.parseInt(text), parent: fields[1] ?? 0, cpuSeconds: ticks / TICKS_PER_SECOND },
+    ];
   } catch {
     // The process has exited, and its parent has its time.
     return [];
   }
 }
 
-/** The CPU time so far of a running process and its descendants. Zero except on Linux. */
-export function treeCpuSeconds(root: number): number {
+/** A running process and its descendants. Empty except on Linux. */
+export function processTree(root: number): readonly ProcessTime[] {
   const pids = existsSync('/proc') ? readdirSync('/proc').filter((name) => /^\d/.test(name)) : [];
   const all = pids.flatMap((pid) => statOf(`/proc/${pid}/stat`));
   const tree = all.filter(({ pid }) => pid === root);
   for (const { pid } of tree) tree.push(...all.filter(({ parent }) => parent === pid));
-  return tree.reduce((sum, { ticks }) => sum + ticks, 0) / TICKS_PER_SECOND;
+  return tree;
 }
+
+export const treeCpuSeconds = (root: number): number =>
+  processTree(root).reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0);
 
 /**
  * A process that outlives its parent, as when a test kills a stack, takes its CPU time out of the

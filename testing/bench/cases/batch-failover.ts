@@ -83,7 +83,7 @@ async function loadAndKill(
 async function measure(context: BenchContext): Promise<readonly Row[]> {
   const { testBed, pairs, signal, say } = context;
   const running = await sharedStack(testBed);
-  const { password, gatewayPort: port } = await application(testBed);
+  const { password, port } = await application(testBed);
   const login = { host: LOOPBACK, port, user: APPLICATION, password, database: APPLICATION };
   const runs: Figures[] = [];
   for (let run = 1; run <= pairs; run += 1) {

@@ -1,16 +1,9 @@
-import { Problem } from '../../../common/errors/problem.ts';
 import { USERS } from '../../../common/names.ts';
-import { primaryOf } from '../../../drills/stack/members.ts';
-import type { Stack } from '../../../drills/stack/stack.ts';
 import type { EventCode } from '../../../operator/event-codes.ts';
 import { wallClock, writeThroughKill } from '../load/write-gap.ts';
 import { rowOf } from '../results.ts';
 import type { Case } from '../rounds.ts';
-import { connectApplication, createApplication } from '../servers/application.ts';
-import { startStack } from '../servers/stack.ts';
-
-const TABLE = 'failover_steps';
-const HEALTH_MS = 60_000;
+import { startLoneWriter, type LoneWriter } from '../servers/lone-writer.ts';
 
 /**
  * The steps of a failover. Each ends with an operator event or an event that the client observes.
@@ -26,21 +19,18 @@ const STEPS: readonly (readonly [what: string, end: EventCode | 'closed' | 'resu
 
 /** Kills the primary once. @returns when each step ended, ms after the kill */
 async function timeSteps(
-  running: Stack,
-  write: () => Promise<unknown>,
+  { stack, write, primary }: LoneWriter,
   signal: AbortSignal,
 ): Promise<readonly number[]> {
-  const primary = await primaryOf(running, signal);
-  const victim = await running.process(primary);
-  if (victim === null) throw new Error(`${primary} is not running. Check its log.`);
+  const victim = await primary();
   const times = new Map<string, number>();
-  const witness = await running.sql(primary, USERS.service);
+  const witness = await stack.sql(victim.name, USERS.service);
   witness.once('error', () => times.set('closed', wallClock()));
   const { killedAt, resumedAt } = await writeThroughKill(victim.pid, write, signal).finally(() =>
     witness.destroy(),
   );
   times.set('resumed', resumedAt);
-  for (const { code, at } of (await running.operator())?.events ?? [])
+  for (const { code, at } of (await stack.operator())?.events ?? [])
     if (code !== undefined && Date.parse(at) > killedAt && !times.has(code))
       times.set(code, Date.parse(at));
   return STEPS.map(([, end]) => {
@@ -54,23 +44,12 @@ export const failoverSteps: Case = {
   name: 'failover-steps',
   says: 'the steps from kill -9 of the primary to the next OK of one writer through the gateway',
   run: async ({ testBed, pairs, signal, say }) => {
-    await using started = await startStack(testBed, {
-      settings: { HOLDFAST_DATABASE_ONLY: 'true' },
-    });
-    const running = started.stack;
-    const { gateway } = await running.status();
-    if (gateway === undefined)
-      throw new Problem('This case needs the gateway: set gateway.replicas.');
-    using root = await running.root(await primaryOf(running, signal));
-    const password = await createApplication(root);
-    using sql = await connectApplication({ port: gateway.port, password });
-    const write = (): Promise<unknown> => sql.query(`INSERT INTO ${TABLE} VALUES ()`);
+    await using servers = new AsyncDisposableStack();
+    const writer = await startLoneWriter(testBed, servers);
     const runs: (readonly number[])[] = [];
-    await sql.query(`CREATE TABLE ${TABLE} (id BIGINT AUTO_INCREMENT PRIMARY KEY)`);
     for (let run = 1; run <= pairs; run += 1) {
       say(`kill ${run} of ${pairs}`);
-      runs.push(await timeSteps(running, write, signal));
-      await running.waitForHealth(HEALTH_MS, signal);
+      runs.push(await timeSteps(writer, signal));
     }
     const durations = (first: number, last: number): number[] =>
       runs.map((ends) => (ends[last] ?? NaN) - (ends[first - 1] ?? 0));

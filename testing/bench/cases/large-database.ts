@@ -8,13 +8,13 @@ import {
   TIMEOUT_MS,
   backupIdle,
   binlogsUploaded,
-  holdfast,
   purgeBinlogs,
   reseed,
 } from '../large/operations.ts';
 import { noteTransientPeaks, peakRss } from '../large/usage.ts';
 import { type Row, type Unit, figure, rowOf } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
+import { runHoldfast } from '../servers/cli.ts';
 import { startStack } from '../servers/stack.ts';
 
 /** The ratio of the large database's size to the baseline's. */
@@ -115,14 +115,14 @@ async function underLoad(
     await operation();
     seconds.set(what, (now() - startedAt) / 1000);
   };
-  const { dataDir } = own;
+  const { dataDir, env } = own;
   const restored = `${dataDir}-restored`;
   try {
     await time('re-seed', () => reseed(stack, signal));
-    await time('verified backup', () => holdfast(own, ['backup', '--data', dataDir], signal));
+    await time('verified backup', () => runHoldfast(['backup', '--data', dataDir], signal, env));
     await time('prune and check', () => backupIdle(stack, signal));
     const restore = ['restore', '--data', restored, '--of', dataDir];
-    await time('restore', () => holdfast(own, restore, signal));
+    await time('restore', () => runHoldfast(restore, signal, env));
     const { all } = await load.stop();
     const failures = all.flatMap(({ failure }) => failure ?? []);
     if (failures.length > 0) say(`the first failed request: ${failures[0]}`);

@@ -37,7 +37,7 @@ export const migrationPause: Case = {
   },
 };
 
-export const pauseRow = (step: string, pauses: readonly number[]): Row =>
+const pauseRow = (step: string, pauses: readonly number[]): Row =>
   rowOf(`write pause of ${step}`, 'ms', pauses, {
     what: 'limit',
     values: pauses.map(() => 1000),
@@ -90,7 +90,7 @@ function startClient(login: Login): AsyncDisposable & { readonly times: readonly
  * first that the other does.
  * @param tables how many to migrate, besides the one that the client writes to
  */
-export async function writePauses(
+async function writePauses(
   setup: Setup,
   tables: number,
 ): Promise<Record<'cutover' | 'back', readonly number[]>> {

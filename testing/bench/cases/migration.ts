@@ -5,12 +5,11 @@ import { peakRss } from '../large/usage.ts';
 import { rowOf } from '../results.ts';
 import type { Case } from '../rounds.ts';
 import { migrate, type Setup, startSides, urlOf } from '../servers/migration.ts';
-import { pauseRow, writePauses } from './migration-pause.ts';
 
 export const migration: Case = {
   name: 'migration',
   notInProduction: 'its source is a server outside the stack',
-  says: 'holdfast migrate: the write pause of a cutover, and the copy of --gigabytes and of a tenth of that',
+  says: 'holdfast migrate: the copy of --gigabytes and of a tenth of that',
   run: async (context) => {
     const { gigabytes } = context;
     // Allow extra space, because binary logs and relay logs are not purged during the benchmark.
@@ -18,13 +17,11 @@ export const migration: Case = {
     await using servers = new AsyncDisposableStack();
     const setup = await startSides(context, servers);
 
-    const pause = pauseRow('a cutover', (await writePauses(setup, 0)).cutover);
     const small = await copyOf(setup, gigabytes / 10);
     await migrate(setup, 'cancel', '--yes');
     const large = await copyOf(setup, gigabytes);
     const what = `${gigabytes / 10} GB`;
     return [
-      pause,
       rowOf(`copy, ${gigabytes} GB`, 's', [large.seconds], {
         what,
         values: [small.seconds],

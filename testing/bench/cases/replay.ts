@@ -1,13 +1,10 @@
 import { until } from '../../../common/async/wait.ts';
-import { programPath } from '../../../common/paths.ts';
-import { run } from '../../../common/system/run.ts';
-import { primaryOf } from '../../../drills/stack/members.ts';
-import type { Stack } from '../../../drills/stack/stack.ts';
 import { TIMEOUT_MS } from '../large/operations.ts';
 import { resetTable, runWorkload } from '../load/sysbench.ts';
 import { rowOf, type Row } from '../results.ts';
 import type { BenchContext, Case } from '../rounds.ts';
-import { createApplication, logIn, type Login } from '../servers/application.ts';
+import { logIn, loginTo } from '../servers/application.ts';
+import { runHoldfast } from '../servers/cli.ts';
 import { startStack } from '../servers/stack.ts';
 
 /** The size of a sysbench row with its secondary index. */
@@ -16,14 +13,6 @@ const TABLES = 4;
 /** More clients do not raise the throughput. */
 const CLIENTS = 64;
 
-async function loginTo(stack: Stack, signal: AbortSignal): Promise<Login> {
-  using root = await stack.root(await primaryOf(stack, signal));
-  const password = await createApplication(root);
-  const login = { port: (await stack.status()).gateway?.port ?? 0, password };
-  await logIn(login);
-  return login;
-}
-
 async function measure(context: BenchContext): Promise<readonly Row[]> {
   const { testBed, signal, gigabytes, seconds, say } = context;
   // The members cache all data, so that the primary writes as fast as it can.
@@ -31,9 +20,9 @@ async function measure(context: BenchContext): Promise<readonly Row[]> {
   const repository = testBed.directory('repository');
   await using started = await startStack(testBed, { repository, settings });
   const { own, stack } = started;
-  const holdfast = (...args: readonly string[]): Promise<unknown> =>
-    run([process.execPath, programPath('cli/main.ts'), ...args], { signal });
+  const holdfast = (...args: readonly string[]): Promise<void> => runHoldfast(args, signal);
   const login = await loginTo(stack, signal);
+  await logIn(login);
   const rows = Math.ceil((gigabytes * 1e9) / ROW_BYTES / TABLES);
   const size = [`--tables=${TABLES}`, `--table-size=${rows}`];
   say(`inserting ${gigabytes} GB of data`);

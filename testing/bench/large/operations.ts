@@ -7,10 +7,8 @@ import { memberDirectory } from '../../../common/servers/mysql/files.ts';
 import { fetchJson } from '../../../common/system/http.ts';
 import { signalProcess } from '../../../common/system/processes.ts';
 import type { BackupView } from '../../../data/backup/status.ts';
-import { startCli } from '../../../drills/harness/cli.ts';
 import { primaryOf, withSql } from '../../../drills/stack/members.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
-import type { OwnStack } from '../../../drills/stack/temporary-stack.ts';
 import { portsFrom } from '../../../platform/local/stack/layout.ts';
 
 /* The operations that the `large-database` benchmark times. */
@@ -75,18 +73,3 @@ export const backupIdle = (stack: Stack, signal: AbortSignal): Promise<true> =>
     const { provenAt, work } = await backupStatus(stack);
     return provenAt !== null && work === null;
   });
-
-/** Runs a command of the CLI. */
-export async function holdfast(
-  own: OwnStack,
-  args: readonly string[],
-  signal: AbortSignal,
-): Promise<void> {
-  signal.throwIfAborted();
-  const { child, ended } = startCli(args, own.env);
-  const interrupt = (): boolean => child.kill('SIGINT');
-  signal.addEventListener('abort', interrupt);
-  const { code, stdout, stderr } = await ended;
-  signal.removeEventListener('abort', interrupt);
-  if (code !== 0) throw new Error(`holdfast ${args[0]} failed: ${stderr || stdout}`);
-}

@@ -6,6 +6,7 @@ import { programPath } from '../../../common/paths.ts';
 import { freePorts } from '../../../drills/harness/ports.ts';
 import { connectSql, type SqlSession } from '../../../drills/harness/sql.ts';
 import { primaryOf } from '../../../drills/stack/members.ts';
+import type { Stack } from '../../../drills/stack/stack.ts';
 import { membersFrom } from '../../../platform/local/stack/layout.ts';
 import { GATEWAY_NODE_OPTIONS } from '../../../platform/local/stack/specs/programs.ts';
 import { sharedStack } from './stack.ts';
@@ -45,22 +46,22 @@ export async function createApplication(root: SqlSession): Promise<string> {
   return password;
 }
 
-export interface Application {
-  readonly password: string;
-  readonly gatewayPort: number;
+/** Creates the database and the account in a stack. @returns the login through its gateway */
+export async function loginTo(stack: Stack, signal: AbortSignal): Promise<Login> {
+  const { gateway } = await stack.status();
+  if (gateway === undefined)
+    throw new Problem('This case needs the gateway: set gateway.replicas.');
+  using root = await stack.root(await primaryOf(stack, signal));
+  return { port: gateway.port, password: await createApplication(root) };
 }
 
-export const application = (testBed: TestBed): Promise<Application> =>
+/** The login to the shared stack. */
+export const application = (testBed: TestBed): Promise<Login> =>
   testBed.part('application', async () => {
-    const running = await sharedStack(testBed);
-    const { gateway } = await running.status();
-    if (gateway === undefined)
-      throw new Problem('This case needs the gateway: set gateway.replicas.');
-    const primary = await primaryOf(running, testBed.signal);
-    using root = await running.root(primary);
-    const password = await createApplication(root);
+    const stack = await sharedStack(testBed);
+    using root = await stack.root(await primaryOf(stack, testBed.signal));
     await root.query('SET GLOBAL max_connections = 3500');
-    return { password, gatewayPort: gateway.port };
+    return await loginTo(stack, testBed.signal);
   });
 
 /** Starts an extra gateway on its own port, so that a single process handles all connections. */

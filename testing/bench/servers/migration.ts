@@ -1,9 +1,8 @@
-import { addAbortListener } from 'node:events';
-import { startCli, stdoutOf } from '../../../drills/harness/cli.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
 import { OwnStack } from '../../../drills/stack/temporary-stack.ts';
 import { type PlainServer, startPlainServer } from '../../harness/stock-server.ts';
 import type { BenchContext } from '../rounds.ts';
+import { runHoldfast } from './cli.ts';
 
 const PASSWORD = 'migration';
 /** These options speed up loading data into the source, which is not measured. */
@@ -26,13 +25,10 @@ export async function startSides(
   return { ...context, source, stack: await own.start(context.signal) };
 }
 
-export async function migrate({ stack, signal }: Setup, ...args: readonly string[]): Promise<void> {
-  signal.throwIfAborted();
-  const env = { HOLDFAST_SOURCE_PASSWORD: PASSWORD };
-  const command = startCli(['--data', stack.dataDir, 'migrate', ...args], env);
-  using _ = addAbortListener(signal, () => command.child.kill());
-  await stdoutOf(command);
-}
+export const migrate = ({ stack, signal }: Setup, ...args: readonly string[]): Promise<void> =>
+  runHoldfast(['--data', stack.dataDir, 'migrate', ...args], signal, {
+    HOLDFAST_SOURCE_PASSWORD: PASSWORD,
+  });
 
 export const urlOf = ({ source }: Setup, database: string): string =>
   `mysql://mover@127.0.0.1:${source.port}/${database}`;

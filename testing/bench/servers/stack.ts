@@ -1,11 +1,10 @@
-import { programPath } from '../../../common/paths.ts';
-import { run } from '../../../common/system/run.ts';
 import type { TimedRequest } from '../../../drills/api/load/requests.ts';
 import { CONNECTIONS, Fleet } from '../../../drills/fleet/fleet.ts';
 import { onThisMachine } from '../../../drills/fleet/local.ts';
 import { applyConditions } from '../../../drills/production/conditions.ts';
 import type { Stack } from '../../../drills/stack/stack.ts';
 import { OwnStack, type OwnStackOptions } from '../../../drills/stack/temporary-stack.ts';
+import { runHoldfast } from './cli.ts';
 import type { TestBed } from './test-bed.ts';
 
 interface StartedStack extends AsyncDisposable {
@@ -51,6 +50,6 @@ export const sharedStack = (testBed: TestBed): Promise<Stack> =>
     testBed.say('starting a stack');
     const { stack } = testBed.use(await startStack(testBed));
     const seed = ['seed', '--rows', String(ROWS), '--seed', '0', '--data', stack.dataDir];
-    await run([process.execPath, programPath('cli/main.ts'), ...seed], { signal: testBed.signal });
+    await runHoldfast(seed, testBed.signal);
     return stack;
   });

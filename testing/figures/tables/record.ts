@@ -57,17 +57,22 @@ export interface AllFigures {
 export const readFigures = (): AllFigures =>
   JSON.parse(readFileSync(FIGURES, 'utf8')) as AllFigures;
 
-/** Drops the range of a single run, and each baseline that is a target or has a row of its own. */
+/**
+ * Drops what a table would repeat: a result's rows for further baselines, the range of a single run,
+ * and each baseline that is a target or has a row of its own.
+ */
 export const figuresIn = (rows: readonly Row[]): readonly Figure[] =>
-  rows.map(({ range, beside, ...row }) => {
-    const isMeasurement =
-      beside?.what !== 'limit' && !rows.some(({ what }) => what === beside?.what);
-    return {
-      ...row,
-      ...(range[0] !== range[1] && { range }),
-      ...(beside && isMeasurement && { beside }),
-    };
-  });
+  rows
+    .filter((row) => row === rows.find(({ what }) => what === row.what))
+    .map(({ range, beside, ...row }) => {
+      const isMeasurement =
+        beside?.what !== 'limit' && !rows.some(({ what }) => what === beside?.what);
+      return {
+        ...row,
+        ...(range[0] !== range[1] && { range }),
+        ...(beside && isMeasurement && { beside }),
+      };
+    });
 
 /** Replaces earlier results of the same drills. */
 export function merged(all: AllFigures, measured: readonly MeasuredDrill[]): AllFigures {
