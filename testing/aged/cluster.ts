@@ -1,20 +1,20 @@
 import { join } from 'node:path';
+import type { TestContext } from 'node:test';
 import { untilPrinted } from '../../drills/harness/cli.ts';
-import type { TestStack } from '../fixtures/stack.ts';
+import { TestStack } from '../fixtures/stack.ts';
 import { ageBackups } from './backups.ts';
 import { ageFiles } from './files.ts';
 import { ageMembers, rotateBinlogs } from './members.ts';
+import { operate } from './operations.ts';
+
+export const TIMEOUT_MS = 900_000;
 
 /**
  * Builds the state of an installation that has run for a year, with a database `shop` and backups.
  * The stack must be new, and is left stopped.
  * @param main the CLI of the release that creates and runs it; default: this checkout's
  */
-export async function buildAged(
-  stack: TestStack,
-  signal: AbortSignal,
-  main?: string,
-): Promise<void> {
+async function buildAged(stack: TestStack, signal: AbortSignal, main?: string): Promise<void> {
   const { dataDir } = stack;
   const start = async (): Promise<void> => {
     await untilPrinted(stack.launch([], main), /^Dashboard/m);
@@ -34,4 +34,12 @@ export async function buildAged(
   await stack.stop();
   await ageBackups(dataDir, signal);
   await ageFiles(dataDir, stack.config);
+}
+
+/** Ages an installation with {@link buildAged}, and then operates it with this checkout. */
+export async function buildAndOperate(t: TestContext, main?: string): Promise<void> {
+  const stack = await TestStack.create();
+  t.after(stack.discard);
+  await buildAged(stack, t.signal, main);
+  await operate(t, stack);
 }

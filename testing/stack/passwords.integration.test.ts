@@ -1,56 +1,13 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import type { TestContext } from 'node:test';
 import { writeJson } from '../../common/system/write-json.ts';
-import { runCli, startCli } from '../../drills/harness/cli.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { OwnStack } from '../../drills/stack/temporary-stack.ts';
 import { underLoad } from '../../drills/testing/under-load.ts';
-import { requireRunning, requireStatus } from '../../platform/local/commands/running.ts';
-import { readSecrets, storedSecrets } from '../../platform/local/stack/data-directory.ts';
-import { recordFile } from '../../platform/local/stack/file-store.ts';
-import { pathsIn } from '../../platform/local/stack/layout.ts';
+import { requireRunning } from '../../platform/local/commands/running.ts';
 import type { Checkpoint } from '../../platform/maintenance/passwords/next.ts';
-import { assertRotated } from '../harness/password-rotation.ts';
-import { checkOut, requiring } from '../releases/release.ts';
 import { slowTest } from '../tiers.ts';
+import { install, STEP_MS } from './fixtures/rotation.ts';
 
 const OPTIONS = { timeout: 1_500_000 };
-const STEP_MS = 180_000;
-
-async function install(t: TestContext, checkout?: string) {
-  const own = await OwnStack.create({});
-  t.after(async () => {
-    await own.end();
-    own.remove();
-  });
-  const stack = await own.start(t.signal, checkout);
-  const { dataDir } = own;
-  const paths = pathsIn(dataDir);
-  const before = readSecrets(paths.secrets);
-  const record = async () => (await recordFile(dataDir).read()).value;
-  return {
-    own,
-    stack,
-    paths,
-    record,
-    holdfast: (...args: string[]) => runCli([...args, '--data', dataDir]),
-    /** Starts `holdfast passwords change`, and kills it once it has printed `text`. */
-    requestUntil: async (text: string, main?: string) => {
-      const { child, output } = startCli(['passwords', 'change', '--data', dataDir], {}, main);
-      await waitFor(text, async () => output().includes(text), STEP_MS);
-      child.kill('SIGKILL');
-    },
-    finished: async () => {
-      await waitFor('the end', async () => Boolean((await record())?.outcome), STEP_MS);
-      assert.equal((await record())?.outcome?.reason, 'All passwords were changed.');
-      await assertRotated(await requireStatus(dataDir), before);
-      for (const [key, secret] of Object.entries(storedSecrets(paths.secrets)))
-        assert.ok(!key.startsWith('next.') && !readFileSync(paths.operation).includes(secret), key);
-    },
-  };
-}
 
 slowTest(
   'a password rotation finishes although the supervisor is killed at each step',
@@ -97,21 +54,5 @@ slowTest(
       for (const step of ['adding', 'restarting', 'updating web-0']) await requestUntil(step);
       await finished();
     });
-  },
-);
-
-slowTest(
-  'finishes a password rotation that was interrupted under release 0.3.0',
-  requiring('033fbba'),
-  async (t) => {
-    const checkout = await checkOut('033fbba');
-    const { own, paths, holdfast, requestUntil, finished } = await install(t, checkout);
-    await requestUntil('restarting', join(checkout, 'cli/main.ts'));
-    const root = storedSecrets(paths.secrets)['next.root'];
-    assert.match((await holdfast('passwords', 'change')).stderr, /older release.*Stop and start/);
-    await own.end();
-    await own.start(t.signal);
-    await finished();
-    assert.equal(storedSecrets(paths.secrets)['root'], root);
   },
 );

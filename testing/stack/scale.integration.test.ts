@@ -15,7 +15,6 @@ import { primaryOf } from '../../drills/stack/members.ts';
 import { Stack } from '../../drills/stack/stack.ts';
 import { OwnStages, type Needs } from '../../drills/stages.ts';
 import { underLoad } from '../../drills/testing/under-load.ts';
-import { tellSupervisor } from '../../platform/local/commands/control.ts';
 import { askRedis, currentMaster } from '../../platform/local/redis/client.ts';
 import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { recordFile } from '../../platform/local/stack/file-store.ts';
@@ -133,17 +132,6 @@ test('the web and edge tiers scale up and down under load', LIMIT, async (t) => 
     assert.equal(await outcome(), 'done');
     assert.equal(await countsNow(), 'web=2 edge=2 redis=3 sentinel=3');
   });
-});
-
-test('the supervisor still accepts the POST /scale request of release 0.3.0', LIMIT, async () => {
-  await use();
-  const steps: string[] = [];
-  const post = (counts: object) =>
-    tellSupervisor(stage.stack.dataDir, 'scale', counts, (step) => steps.push(step));
-  assert.equal(await post({ web: 3 }), 'Scaled.');
-  assert.ok(steps.includes('starting web-2'), steps.join());
-  await assert.rejects(post({ mysql: 5 }), /mysql=5 is not supported/);
-  await scale('web=2');
 });
 
 test(
