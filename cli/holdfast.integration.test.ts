@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { asEnvironment, freeConfig } from '../drills/harness/cli.ts';
-import { TestStack } from '../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../testing/harness/directory.ts';
+import { TestStack } from '../testing/harness/test-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 const COMMAND = join(import.meta.dirname, 'holdfast.cjs');

@@ -11,7 +11,7 @@ import { waitFor } from '../drills/harness/wait.ts';
 import { Link } from '../platform/local/links/link.ts';
 import { pathsIn } from '../platform/local/stack/layout.ts';
 import { startLoad } from '../service/testing/load.ts';
-import { set, TestStack } from '../testing/fixtures/stack.ts';
+import { set, TestStack } from '../testing/harness/test-stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import type { Fault, Scenario } from './protocol.ts';
 import { assertAgreement } from './testing/agreement.ts';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { TestStack } from '../testing/fixtures/stack.ts';
+import { TestStack } from '../testing/harness/test-stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import { connectApplication } from './testing/application.ts';
 import { openBrowser, openPage, NEEDS_BROWSER, saveScreenshot } from './testing/browser.ts';

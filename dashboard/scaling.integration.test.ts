@@ -6,8 +6,8 @@ import { test, type TestContext } from 'node:test';
 import { builtInToken } from '../common/security/api-token.ts';
 import { readSecrets } from '../platform/local/stack/data-directory.ts';
 import { pathsIn } from '../platform/local/stack/layout.ts';
-import { set, TestStack } from '../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../testing/harness/directory.ts';
+import { set, TestStack } from '../testing/harness/test-stack.ts';
 import type { Verdict, View } from './protocol.ts';
 import { Visitor } from './testing/visitor.ts';
 

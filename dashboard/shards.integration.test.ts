@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { waitFor } from '../drills/harness/wait.ts';
-import { TestStack } from '../testing/fixtures/stack.ts';
+import { TestStack } from '../testing/harness/test-stack.ts';
 import { slowTest } from '../testing/tiers.ts';
 import type { DashboardEvent } from './protocol.ts';
 import { openBrowser, openPage, NEEDS_BROWSER } from './testing/browser.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { stateOf } from '../common/system/processes.ts';
-import { TestStack } from '../testing/fixtures/stack.ts';
+import { TestStack } from '../testing/harness/test-stack.ts';
 import { openBrowser, openPage, NEEDS_BROWSER, saveScreenshot } from './testing/browser.ts';
 
 function missing(): string | false {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { settingsFrom } from '../../common/config/settings.ts';
 import { runCli } from '../../drills/harness/cli.ts';
-import { set } from '../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { set } from '../../testing/harness/test-stack.ts';
 import { manifestsOf } from '../synth.ts';
 import { kubectl, removeNamespace } from './namespace.ts';
 

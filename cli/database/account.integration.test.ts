@@ -7,8 +7,8 @@ import { localDatabases } from '../../platform/local/databases/adapter.ts';
 import { urlOf, type Databases } from '../../platform/maintenance/databases/adapter.ts';
 import { createDatabase } from '../../platform/maintenance/databases/create.ts';
 import { lazy } from '../../testing/fixtures/lazy.ts';
-import { TestStack } from '../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { TestStack } from '../../testing/harness/test-stack.ts';
 
 const LIMIT = { timeout: 300_000 };
 const directory = temporaryDirectory('holdfast-account-');

@@ -6,8 +6,8 @@ import { localDatabases } from '../../platform/local/databases/adapter.ts';
 import { ensureDatabase } from '../../platform/maintenance/databases/create.ts';
 import { rotatePassword } from '../../platform/maintenance/databases/passwords.ts';
 import { onPrimary, type Primary } from '../../platform/maintenance/databases/primary.ts';
-import { TestStack } from '../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { TestStack } from '../../testing/harness/test-stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 
 const LIMIT = { timeout: 400_000 };

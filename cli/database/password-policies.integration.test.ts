@@ -7,8 +7,8 @@ import { applierOn } from '../../data/migrate/access/applier.ts';
 import { clusterServer } from '../../data/migrate/server.ts';
 import { connectSql } from '../../drills/harness/sql.ts';
 import { localDatabases } from '../../platform/local/databases/adapter.ts';
-import { TestStack } from '../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { TestStack } from '../../testing/harness/test-stack.ts';
 
 const directory = temporaryDirectory('holdfast-policies-');
 let stack: TestStack;

@@ -12,9 +12,9 @@ import { openCursor, prepare, RawClient } from '../../gateway/testing/raw-client
 import { requestCommand, responseIn } from '../../platform/kubernetes/status/sessions.ts';
 import { localSessions } from '../../platform/local/sessions.ts';
 import type { SessionsView, SessionView } from '../../platform/sessions/view.ts';
-import { set, TestStack } from '../../testing/fixtures/stack.ts';
 import { SHOP } from '../../testing/harness/gateway.ts';
 import { skipWithout } from '../../testing/harness/stock-server.ts';
+import { set, TestStack } from '../../testing/harness/test-stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 
 const OPTIONS = { timeout: 170_000 };

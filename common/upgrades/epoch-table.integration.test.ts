@@ -7,7 +7,7 @@ import {
   nothingLost,
   operator,
   replaceOperator,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
+} from '../../operator/testing/shared-cluster.ts';
 import { epochOf, primaryOf, waitUntilHealthy } from '../../testing/harness/cluster.ts';
 import { EPOCH_TABLE, USERS } from '../names.ts';
 import { OLD_EPOCH_TABLE } from './epoch-table.ts';

@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 import type { ResultSetHeader } from 'mysql2/promise';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { type ApiResponse, ask, sameResponse } from '../../service/testing/http.ts';
-import { startStack } from '../../testing/fixtures/service/stack.ts';
+import { startStack } from '../../service/testing/servers.ts';
 import { value } from '../../testing/harness/replication.ts';
 
 /** The tables of release 0.1.0, and a stub of one of its procedures. */

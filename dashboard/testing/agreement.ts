@@ -5,7 +5,7 @@ import { waitFor } from '../../drills/harness/wait.ts';
 import { localHistory } from '../../platform/local/history/read.ts';
 import { historyLines } from '../../platform/status/history.ts';
 import { statusLines } from '../../platform/status/status-lines.ts';
-import type { TestStack } from '../../testing/fixtures/stack.ts';
+import type { TestStack } from '../../testing/harness/test-stack.ts';
 
 /** What the page and the terminal must both say. */
 interface Reading {

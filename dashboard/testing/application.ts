@@ -1,5 +1,5 @@
 import type { Connection } from 'mysql2/promise';
-import type { TestStack } from '../../testing/fixtures/stack.ts';
+import type { TestStack } from '../../testing/harness/test-stack.ts';
 
 /** Creates the database `shop` with the table `orders`, and connects to it through the gateway. */
 export async function connectApplication(

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import type { Page } from 'playwright-core';
-import type { TestStack } from '../../testing/fixtures/stack.ts';
+import type { TestStack } from '../../testing/harness/test-stack.ts';
 import type { Fault } from '../protocol.ts';
 import { assertAgreement } from './agreement.ts';
 

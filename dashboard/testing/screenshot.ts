@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Connection } from 'mysql2/promise';
 import { DEFAULT_BACKUPS } from '../../drills/harness/cli.ts';
-import { TestStack } from '../../testing/fixtures/stack.ts';
+import { TestStack } from '../../testing/harness/test-stack.ts';
 import { connectApplication } from './application.ts';
 import { openBrowser } from './browser.ts';
 

@@ -7,8 +7,8 @@ import { connectSql } from '../../drills/harness/sql.ts';
 import { localDatabases } from '../../platform/local/databases/adapter.ts';
 import { ensureDatabase } from '../../platform/maintenance/databases/create.ts';
 import { onPrimary, type Query } from '../../platform/maintenance/databases/primary.ts';
-import { TestStack } from '../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { TestStack } from '../../testing/harness/test-stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { mysqldump, startSource } from './testing/source.ts';
 

@@ -10,8 +10,8 @@ import { connectSql } from '../../drills/harness/sql.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { ask } from '../../service/testing/http.ts';
 import { lazy } from '../../testing/fixtures/lazy.ts';
-import { TestStack } from '../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { TestStack } from '../../testing/harness/test-stack.ts';
 import { writeLargeDump } from './testing/large-dump.ts';
 import { dumpShop, mysqldump } from './testing/source.ts';
 

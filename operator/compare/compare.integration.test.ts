@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { cluster, operator } from '../../testing/fixtures/operator/shared-cluster.ts';
 import { waitUntilHealthy, writeInto } from '../../testing/harness/cluster.ts';
 import { valueOnEach } from '../testing/root.ts';
+import { cluster, operator } from '../testing/shared-cluster.ts';
 import { clientOf } from '../testing/status.ts';
 import { listTables } from './listing.ts';
 

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterEach, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
-import { cluster, operator } from '../../testing/fixtures/operator/shared-cluster.ts';
 import { takeDown, waitUntilHealthy } from '../../testing/harness/cluster.ts';
 import { untilState } from '../../testing/harness/replication.ts';
 import { errantPromiserOf } from '../mysql/status/status.ts';
+import { cluster, operator } from '../testing/shared-cluster.ts';
 import { clientOf } from '../testing/status.ts';
 import type { MemberView, OperatorView } from '../view.ts';
 

@@ -3,7 +3,6 @@ import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
-import { cluster, operator, within } from '../../testing/fixtures/operator/shared-cluster.ts';
 import {
   anotherPrimary,
   purgeBinlogs,
@@ -11,6 +10,7 @@ import {
   textsOf,
   waitUntilHealthy,
 } from '../../testing/harness/cluster.ts';
+import { cluster, operator, within } from '../testing/shared-cluster.ts';
 import { clientOf } from '../testing/status.ts';
 
 /** Timeout for a member to start, or to be re-seeded, on a busy machine. */

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
-import { cluster, operator, primary } from '../../testing/fixtures/operator/shared-cluster.ts';
 import { anotherPrimary, stateOf, waitUntilHealthy } from '../../testing/harness/cluster.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { runSwitchover } from '../switchover.ts';
+import { cluster, operator, primary } from '../testing/shared-cluster.ts';
 
 const PATIENCE_MS = 120_000;
 

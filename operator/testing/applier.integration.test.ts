@@ -4,6 +4,12 @@ import { join } from 'node:path';
 import { beforeEach, test } from 'node:test';
 import { APPLIER_DEADLOCK_STATEMENT } from '../../common/mysql/applier-deadlock.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
+import { DEADLOCK_APPLIERS } from '../../testing/fixtures/xa.ts';
+import { anotherPrimary, takeDown, waitUntilHealthy } from '../../testing/harness/cluster.ts';
+import type { TestMember } from '../../testing/harness/servers.ts';
+import { slowTest } from '../../testing/tiers.ts';
+import { rowsOn, sameEverywhere } from './load.ts';
+import { valueOnEach } from './root.ts';
 import {
   cluster,
   insertOn,
@@ -16,13 +22,7 @@ import {
   runningLoad,
   watchEvents,
   within,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
-import { DEADLOCK_APPLIERS } from '../../testing/fixtures/xa.ts';
-import { anotherPrimary, takeDown, waitUntilHealthy } from '../../testing/harness/cluster.ts';
-import type { TestMember } from '../../testing/harness/servers.ts';
-import { slowTest } from '../../testing/tiers.ts';
-import { rowsOn, sameEverywhere } from './load.ts';
-import { valueOnEach } from './root.ts';
+} from './shared-cluster.ts';
 
 /* Tests the repair of replicas that cannot apply what the primary has logged. */
 

@@ -2,15 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
 import {
-  cluster,
-  nothingLost,
-  observed,
-  operator,
-  proxyOf,
-  replaceOperator,
-  replicas,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
-import {
   anotherPrimary,
   lastPrimaryOf,
   takeDown,
@@ -21,6 +12,15 @@ import { value } from '../../testing/harness/replication.ts';
 import type { TestMember } from '../../testing/harness/servers.ts';
 import { NEEDS_STRACE } from '../../testing/harness/strace.ts';
 import { startLoad } from './load.ts';
+import {
+  cluster,
+  nothingLost,
+  observed,
+  operator,
+  proxyOf,
+  replaceOperator,
+  replicas,
+} from './shared-cluster.ts';
 import { traceSyncs } from './syncs.ts';
 
 const TRACED = { timeout: 170_000, skip: NEEDS_STRACE };

@@ -12,8 +12,7 @@ import { sameEverywhere } from './load.ts';
 const disk = await DiskFaults.build(temporaryDirectory('clone-takeover-'));
 // The members inherit the environment, so they must start after it is set.
 Object.assign(process.env, disk.env);
-const { cluster, operator, replicas } =
-  await import('../../testing/fixtures/operator/shared-cluster.ts');
+const { cluster, operator, replicas } = await import('./shared-cluster.ts');
 
 const primary = cluster.member(await waitUntilHealthy(operator));
 const [donor, victim] = replicas(primary);

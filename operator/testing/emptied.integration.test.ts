@@ -4,16 +4,6 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
 import {
-  cluster,
-  insertOn,
-  nothingLost,
-  observed,
-  operator,
-  replicas,
-  runningLoad,
-  within,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
-import {
   anotherPrimary,
   primaryOf,
   purgeBinlogs,
@@ -24,6 +14,16 @@ import {
 import type { TestMember } from '../../testing/harness/servers.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { rowsOn, sameEverywhere } from './load.ts';
+import {
+  cluster,
+  insertOn,
+  nothingLost,
+  observed,
+  operator,
+  replicas,
+  runningLoad,
+  within,
+} from './shared-cluster.ts';
 
 const LIMIT = { timeout: 150_000 };
 

@@ -6,6 +6,12 @@ import { test } from 'node:test';
 import { USERS } from '../../common/names.ts';
 import { stateOf } from '../../common/system/processes.ts';
 import { connectSql } from '../../drills/harness/sql.ts';
+import { anotherPrimary } from '../../testing/harness/cluster.ts';
+import { growResident } from '../../testing/harness/resident.ts';
+import { NEEDS_STRACE } from '../../testing/harness/strace.ts';
+import { openSession } from '../mysql/session.ts';
+import { MemberWatcher } from '../observe/watcher.ts';
+import { CLOCK } from '../operator.ts';
 import {
   cluster,
   nothingLost,
@@ -15,13 +21,7 @@ import {
   runningLoad,
   watchEvents,
   within,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
-import { anotherPrimary } from '../../testing/harness/cluster.ts';
-import { growResident } from '../../testing/harness/resident.ts';
-import { NEEDS_STRACE } from '../../testing/harness/strace.ts';
-import { openSession } from '../mysql/session.ts';
-import { MemberWatcher } from '../observe/watcher.ts';
-import { CLOCK } from '../operator.ts';
+} from './shared-cluster.ts';
 
 const LIMIT = { timeout: 120_000 };
 

@@ -4,15 +4,6 @@ import { test } from 'node:test';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
 import {
-  cluster,
-  nothingLost,
-  operator,
-  primary,
-  replaceOperator,
-  replicas,
-  runningLoad,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
-import {
   anotherPrimary,
   primaryOf,
   takeDown,
@@ -21,6 +12,15 @@ import {
 } from '../../testing/harness/cluster.ts';
 import type { TestMember } from '../../testing/harness/servers.ts';
 import { clientOf, rowsOn, write } from './load.ts';
+import {
+  cluster,
+  nothingLost,
+  operator,
+  primary,
+  replaceOperator,
+  replicas,
+  runningLoad,
+} from './shared-cluster.ts';
 
 const LIMIT = { timeout: 120_000 };
 

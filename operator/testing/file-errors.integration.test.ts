@@ -23,7 +23,7 @@ const {
   runningLoad,
   watchEvents,
   within,
-} = await import('../../testing/fixtures/operator/shared-cluster.ts');
+} = await import('./shared-cluster.ts');
 
 const MESSAGES = { EIO: 'Input/output error', ENOSPC: 'No space left on device' } as const;
 type ErrorCode = keyof typeof MESSAGES;

@@ -4,21 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Disks } from '../../drills/harness/disks.ts';
 import {
-  cluster,
-  insertOn,
-  nothingLost,
-  observed,
-  operator,
-  primary,
-  proxyOf,
-  queryUntil,
-  replaceOperator,
-  replicas,
-  runningLoad,
-  watchEvents,
-  within,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
-import {
   anotherPrimary,
   epochOf,
   takeDown,
@@ -32,6 +17,21 @@ import { controlOf } from '../act/context.ts';
 import { changeSource } from '../mysql/source.ts';
 import { sameEverywhere } from './load.ts';
 import { moveToOwnDisks } from './own-disks.ts';
+import {
+  cluster,
+  insertOn,
+  nothingLost,
+  observed,
+  operator,
+  primary,
+  proxyOf,
+  queryUntil,
+  replaceOperator,
+  replicas,
+  runningLoad,
+  watchEvents,
+  within,
+} from './shared-cluster.ts';
 
 const LIMIT = { timeout: 170_000 };
 const TRACED = { ...LIMIT, skip: NEEDS_STRACE };

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cluster, nothingLost, operator } from '../../testing/fixtures/operator/shared-cluster.ts';
 import { anotherPrimary, textsOf, waitUntilHealthy } from '../../testing/harness/cluster.ts';
 import type { TestMember } from '../../testing/harness/servers.ts';
 import { readKeptBinlogs } from './kept-binlogs.ts';
 import { rowsOn, sameEverywhere, startLoad } from './load.ts';
 import { asRoot, clientAsRoot } from './root.ts';
+import { cluster, nothingLost, operator } from './shared-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 /**

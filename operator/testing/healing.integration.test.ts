@@ -8,20 +8,6 @@ import { FENCED_HOST, promisedEpochHost, USERS } from '../../common/names.ts';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
 import { outcomeOf } from '../../gateway/testing/queries.ts';
 import {
-  cluster,
-  insertOn,
-  nothingLost,
-  observed,
-  operator,
-  primary,
-  queryUntil,
-  replaceOperator,
-  replicas,
-  runningLoad,
-  watchEvents,
-  within,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
-import {
   anotherPrimary,
   epochOf,
   lastPrimaryOf,
@@ -36,6 +22,20 @@ import { hangCommits } from './hung-commits.ts';
 import { readKeptBinlogs } from './kept-binlogs.ts';
 import { clientOf, rowsOn, sameEverywhere, startLoad, write } from './load.ts';
 import { valueOnEach } from './root.ts';
+import {
+  cluster,
+  insertOn,
+  nothingLost,
+  observed,
+  operator,
+  primary,
+  queryUntil,
+  replaceOperator,
+  replicas,
+  runningLoad,
+  watchEvents,
+  within,
+} from './shared-cluster.ts';
 
 const LIMIT = { timeout: 150_000 };
 const INSERT_HUNG = "INSERT INTO holdfast.probe (value) VALUES ('hung')";

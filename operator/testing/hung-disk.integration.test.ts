@@ -17,7 +17,7 @@ const disk = OPTIONS.skip ? undefined : await DiskFaults.build(temporaryDirector
 // The members inherit the environment, so they must start after it is set.
 Object.assign(process.env, disk?.env);
 const { cluster, insertOn, operator, primary, replicas, watchEvents, within } =
-  await import('../../testing/fixtures/operator/shared-cluster.ts');
+  await import('./shared-cluster.ts');
 
 // With two rows to a page, `large` exceeds the buffer pool of 32 MiB.
 const ROWS = 6000;

@@ -3,9 +3,9 @@ import { after, test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { checkStatus } from '../../platform/doctor/check-status.ts';
 import { statusLines } from '../../platform/status/status-lines.ts';
-import { cluster, operator } from '../../testing/fixtures/operator/shared-cluster.ts';
 import { waitUntilHealthy } from '../../testing/harness/cluster.ts';
 import { asRoot, valueOnEach } from './root.ts';
+import { cluster, operator } from './shared-cluster.ts';
 import { clientOf } from './status.ts';
 
 const LIMIT = { timeout: 120_000 };

@@ -3,6 +3,10 @@ import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DATABASE } from '../../common/names.ts';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
+import { anotherPrimary, primaryOf, takeDown, textsOf } from '../../testing/harness/cluster.ts';
+import { slowTest } from '../../testing/tiers.ts';
+import { runSwitchover } from '../switchover.ts';
+import { clientOf, type Load } from './load.ts';
 import {
   cluster,
   nothingLost,
@@ -10,11 +14,7 @@ import {
   primary,
   replicas,
   runningLoad,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
-import { anotherPrimary, primaryOf, takeDown, textsOf } from '../../testing/harness/cluster.ts';
-import { slowTest } from '../../testing/tiers.ts';
-import { runSwitchover } from '../switchover.ts';
-import { clientOf, type Load } from './load.ts';
+} from './shared-cluster.ts';
 
 const LIMIT = { timeout: 170_000 };
 const COPY = `${DATABASE}.copy`;

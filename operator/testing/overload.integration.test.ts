@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EPOCH_TABLE } from '../../common/names.ts';
-import { set, TestStack } from '../../testing/fixtures/stack.ts';
+import { set, TestStack } from '../../testing/harness/test-stack.ts';
 
 const LIMIT = { timeout: 170_000 };
 const HEAVY = "SELECT /*+ MAX_EXECUTION_TIME(8000) */ BENCHMARK(1e9, SHA2('a', 256))";

@@ -6,17 +6,6 @@ import { after, test } from 'node:test';
 import { run } from '../../common/system/run.ts';
 import { Disks } from '../../drills/harness/disks.ts';
 import {
-  cluster,
-  insertOn,
-  observed,
-  operator,
-  proxyOf,
-  queryUntil,
-  replaceOperator,
-  replicas,
-  within,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
-import {
   anotherPrimary,
   takeDown,
   textsOf,
@@ -28,6 +17,17 @@ import { slowTest } from '../../testing/tiers.ts';
 import { rowsOn, sameEverywhere } from './load.ts';
 import { moveToOwnDisks, powerCycle } from './own-disks.ts';
 import { valueOnEach } from './root.ts';
+import {
+  cluster,
+  insertOn,
+  observed,
+  operator,
+  proxyOf,
+  queryUntil,
+  replaceOperator,
+  replicas,
+  within,
+} from './shared-cluster.ts';
 
 const missing = Disks.missingPrerequisite();
 const OPTIONS = { timeout: 400_000, skip: missing !== undefined && `requires ${missing}` };

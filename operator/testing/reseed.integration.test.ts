@@ -5,6 +5,11 @@ import { USERS } from '../../common/names.ts';
 import { freePorts } from '../../drills/harness/ports.ts';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
 import { Link } from '../../platform/local/links/link.ts';
+import { lastPrimaryOf, waitUntilHealthy, writeInto } from '../../testing/harness/cluster.ts';
+import { controlOf } from '../act/context.ts';
+import { discardData } from '../act/repair/resolve-hold.ts';
+import { clone } from '../mysql/clone.ts';
+import { CLOCK } from '../operator.ts';
 import {
   cluster,
   nothingLost,
@@ -14,12 +19,7 @@ import {
   runningLoad,
   watchEvents,
   within,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
-import { lastPrimaryOf, waitUntilHealthy, writeInto } from '../../testing/harness/cluster.ts';
-import { controlOf } from '../act/context.ts';
-import { discardData } from '../act/repair/resolve-hold.ts';
-import { clone } from '../mysql/clone.ts';
-import { CLOCK } from '../operator.ts';
+} from './shared-cluster.ts';
 
 const LIMIT = { timeout: 170_000 };
 

@@ -2,20 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
-import {
-  cluster,
-  observed,
-  operator,
-  primary,
-  proxyOf,
-  watchEvents,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
 import { anotherPrimary, takeDown, waitUntilHealthy } from '../../testing/harness/cluster.ts';
 import { value } from '../../testing/harness/replication.ts';
 import type { TestMember } from '../../testing/harness/servers.ts';
 import { NEEDS_STRACE } from '../../testing/harness/strace.ts';
 import { clientOf, sameEverywhere } from './load.ts';
 import { asRoot } from './root.ts';
+import { cluster, observed, operator, primary, proxyOf, watchEvents } from './shared-cluster.ts';
 import { traceSyncs } from './syncs.ts';
 
 const LIMIT = { timeout: 170_000 };

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
-import { cluster, operator } from '../../testing/fixtures/operator/shared-cluster.ts';
 import { epochOf, textsOf, waitUntilHealthy } from '../../testing/harness/cluster.ts';
 import type { MemberControl } from '../mysql/control.ts';
 import { checkNothingLost, startLoad, type Load } from './load.ts';
+import { cluster, operator } from './shared-cluster.ts';
 import { spawnOperator, type OperatorProcess } from './spawn-operator.ts';
 
 const LIMIT = { timeout: 150_000 };

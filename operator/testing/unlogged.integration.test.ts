@@ -2,16 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STRICT, waitFor } from '../../drills/harness/wait.ts';
 import {
-  cluster,
-  nothingLost,
-  observed,
-  operator,
-  queryUntil,
-  replaceOperator,
-  replicas,
-  within,
-} from '../../testing/fixtures/operator/shared-cluster.ts';
-import {
   primaryOf,
   purgeBinlogs,
   takeDown,
@@ -24,6 +14,16 @@ import { commandsOf } from '../commands.ts';
 import { lastPrimary } from '../decide/roles.ts';
 import { sameEverywhere, startLoad } from './load.ts';
 import { asRoot, clientAsRoot, valueOnEach } from './root.ts';
+import {
+  cluster,
+  nothingLost,
+  observed,
+  operator,
+  queryUntil,
+  replaceOperator,
+  replicas,
+  within,
+} from './shared-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };
 /**

@@ -13,8 +13,8 @@ import { join } from 'node:path';
 import { CACHE_DIR } from '../../common/paths.ts';
 import { makeAuthority, makeCertificate } from '../../common/security/certificate.ts';
 import { connectSql } from '../../drills/harness/sql.ts';
-import { set, TestStack } from '../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { set, TestStack } from '../../testing/harness/test-stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { pathsIn } from './stack/layout.ts';
 

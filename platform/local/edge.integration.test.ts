@@ -12,8 +12,8 @@ import {
   replaceCertificateUnderLoad,
 } from '../../service/access/testing/scenarios.ts';
 import { ask } from '../../service/testing/http.ts';
-import { set, TestStack } from '../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { set, TestStack } from '../../testing/harness/test-stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { pathsIn } from './stack/layout.ts';
 

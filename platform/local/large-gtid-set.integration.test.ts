@@ -8,9 +8,9 @@ import { startCli, stdoutOf } from '../../drills/harness/cli.ts';
 import { connectAsRoot } from '../../drills/harness/stack.ts';
 import { startLoad } from '../../service/testing/load.ts';
 import { MANY_TAGS } from '../../testing/fixtures/gtids.ts';
-import { TestStack } from '../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { value } from '../../testing/harness/replication.ts';
+import { TestStack } from '../../testing/harness/test-stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
 
 /*

@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { startLoad } from '../../service/testing/load.ts';
-import { TestStack } from '../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { TestStack } from '../../testing/harness/test-stack.ts';
 import { whyNotHealthy } from '../maintenance/health.ts';
 import { portsFrom } from './stack/layout.ts';
 

@@ -6,12 +6,12 @@ import { after, test } from 'node:test';
 import { groupMembers, identify, isAlive } from '../../common/system/processes.ts';
 import { runCli, type RunningCli } from '../../drills/harness/cli.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { attackFrom } from '../../testing/fixtures/attacker.ts';
-import { TestStack } from '../../testing/fixtures/stack.ts';
 import { changeUnderLoad } from '../../testing/harness/password-rotation.ts';
+import { TestStack } from '../../testing/harness/test-stack.ts';
 import { portsFrom } from './stack/layout.ts';
 import { type RecordedProcess, readRecord } from './supervisor/record.ts';
 import { importDump } from './testing/import-dump.ts';
+import { attackFrom } from './testing/service-privileges.ts';
 
 /** The test timeout, long enough for a busy machine with two cores. */
 const LIMIT = { timeout: 300_000 };

@@ -5,12 +5,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { API_PATH } from '../../common/names.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { post, stack, webs } from '../../testing/fixtures/service/shared-stack.ts';
 import { promote } from '../../testing/harness/promote.ts';
 import { follow, value } from '../../testing/harness/replication.ts';
 import type { TestMember } from '../../testing/harness/servers.ts';
 import { type ApiResponse, almostOver, ask, sameResponse, statusesOf } from './http.ts';
 import { startLoad } from './load.ts';
+import { post, stack, webs } from './shared-stack.ts';
 
 const LIMIT = { timeout: 90_000 };
 const [web] = webs;

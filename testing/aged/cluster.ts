@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { untilPrinted } from '../../drills/harness/cli.ts';
-import { TestStack } from '../fixtures/stack.ts';
+import { TestStack } from '../harness/test-stack.ts';
 import { ageBackups } from './backups.ts';
 import { ageFiles } from './files.ts';
 import { ageMembers, rotateBinlogs } from './members.ts';

@@ -6,8 +6,8 @@ import { startPrivateMysqld } from '../../data/backup/private-mysqld.ts';
 import { connectAsRoot } from '../../drills/harness/stack.ts';
 import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { numbered, pathsIn } from '../../platform/local/stack/layout.ts';
-import type { TestStack } from '../fixtures/stack.ts';
 import { testPrograms } from '../harness/servers.ts';
+import type { TestStack } from '../harness/test-stack.ts';
 import { DAYS, executedOnDay, formerUuid, serverUuids } from './tags.ts';
 
 export const EPOCH = 400;

@@ -5,7 +5,7 @@ import { parseGtidSet } from '../../common/gtid/set.ts';
 import { runCli } from '../../drills/harness/cli.ts';
 import type { SqlSession } from '../../drills/harness/sql.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import type { TestStack } from '../fixtures/stack.ts';
+import type { TestStack } from '../harness/test-stack.ts';
 import { queryRestored } from '../releases/release.ts';
 import { READING_COMMANDS } from './commands.ts';
 import { MEMBERS } from './members.ts';

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connectSql } from '../../drills/harness/sql.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { TestStack } from '../fixtures/stack.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import { skipWithout, startPlainServer } from '../harness/stock-server.ts';
+import { TestStack } from '../harness/test-stack.ts';
 import { sqlIn, yamlIn } from './fixtures/remedies.ts';
 import { STACK_OPTIONS, TestBed } from './fixtures/test-bed.ts';
 

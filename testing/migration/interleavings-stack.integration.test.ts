@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { startCli, stdoutOf } from '../../drills/harness/cli.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
-import { TestStack } from '../fixtures/stack.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
+import { TestStack } from '../harness/test-stack.ts';
 import { STACK_OPTIONS, TestBed } from './fixtures/test-bed.ts';
 
 const BACKUPS = { BACKUP_REPOSITORY: join(temporaryDirectory('holdfast-'), 'backups') };

@@ -9,7 +9,7 @@ import { askRedis } from '../../platform/local/redis/client.ts';
 import { readSecrets } from '../../platform/local/stack/data-directory.ts';
 import { portsFrom } from '../../platform/local/stack/layout.ts';
 import { ask } from '../../service/testing/http.ts';
-import { TestStack } from '../fixtures/stack.ts';
+import { TestStack } from '../harness/test-stack.ts';
 import { slowTest } from '../tiers.ts';
 import { cutOffNamespace, NEEDS_ROOT, pause, slowDown } from './fixtures/faults.ts';
 import { untilHealed, untilNamed } from './fixtures/status.ts';

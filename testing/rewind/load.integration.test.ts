@@ -5,8 +5,8 @@ import { startCli, stdoutOf } from '../../drills/harness/cli.ts';
 import { reservePorts } from '../../drills/harness/ports.ts';
 import { Links } from '../../platform/local/links/links.ts';
 import { LINK_SETTING } from '../../platform/local/stack/config.ts';
-import { TestStack } from '../fixtures/stack.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
+import { TestStack } from '../harness/test-stack.ts';
 import { faultsUnderLoad, type Target } from './fixtures/faults-under-load.ts';
 
 const LIMIT = { timeout: 1_800_000 };

@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseGtidSet } from '../../common/gtid/set.ts';
 import { startCli, stdoutOf } from '../../drills/harness/cli.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { set, TestStack } from '../fixtures/stack.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
+import { set, TestStack } from '../harness/test-stack.ts';
 import { slowTest } from '../tiers.ts';
 
 const CONNECTIONS = 2000;

@@ -18,7 +18,7 @@ import {
   replaceOperator,
   replicas,
   within,
-} from '../fixtures/operator/shared-cluster.ts';
+} from '../../operator/testing/shared-cluster.ts';
 import {
   anotherPrimary,
   primaryOf,

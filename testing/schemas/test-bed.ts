@@ -6,9 +6,9 @@ import { type Ended, startCli, untilPrinted } from '../../drills/harness/cli.ts'
 import { connectAsRoot } from '../../drills/harness/stack.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { seedOf } from '../../drills/sql/schemas/generate.ts';
-import { TestStack } from '../fixtures/stack.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import { type PlainServer, startPlainServer } from '../harness/stock-server.ts';
+import { TestStack } from '../harness/test-stack.ts';
 import { type Content, contentOf, differences } from './content.ts';
 
 export const MEMBERS = ['mysql-0', 'mysql-1', 'mysql-2'] as const;

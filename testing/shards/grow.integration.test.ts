@@ -9,8 +9,8 @@ import { leftoversOn, requireStatus } from '../../platform/local/commands/runnin
 import { shardDirectory } from '../../platform/local/shards/paths.ts';
 import { storedSecrets } from '../../platform/local/stack/data-directory.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
-import { TestStack } from '../fixtures/stack.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
+import { TestStack } from '../harness/test-stack.ts';
 import { slowTest } from '../tiers.ts';
 import { RepeatingClients } from './clients.ts';
 

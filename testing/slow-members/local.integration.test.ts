@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { DiskFaults } from '../../drills/harness/disk-faults.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
-import { TestStack } from '../fixtures/stack.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
+import { TestStack } from '../harness/test-stack.ts';
 import { slowTest } from '../tiers.ts';
 import { CASES, fill, type TestBed } from './cases.ts';
 

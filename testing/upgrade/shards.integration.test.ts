@@ -4,8 +4,8 @@ import { until } from '../../common/async/wait.ts';
 import { untilPrinted } from '../../drills/harness/cli.ts';
 import { SLOW } from '../../drills/harness/wait.ts';
 import { shardOfId } from '../../service/shards/map.ts';
-import { TestStack } from '../fixtures/stack.ts';
 import { skipWithout } from '../harness/stock-server.ts';
+import { TestStack } from '../harness/test-stack.ts';
 import { RepeatingClients } from '../shards/clients.ts';
 import { slowTest } from '../tiers.ts';
 

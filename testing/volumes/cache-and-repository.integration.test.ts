@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { runCli } from '../../drills/harness/cli.ts';
 import { SLOW, waitFor } from '../../drills/harness/wait.ts';
 import { pathsIn } from '../../platform/local/stack/layout.ts';
-import { TestStack } from '../fixtures/stack.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import { ask } from '../harness/nginx.ts';
 import { NEEDS_MOUNT, SmallVolume } from '../harness/small-volume.ts';
+import { TestStack } from '../harness/test-stack.ts';
 import { slowTest } from '../tiers.ts';
 
 const MB = 1e6;

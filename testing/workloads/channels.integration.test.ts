@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { USERS } from '../../common/names.ts';
 import { asRoot } from '../../operator/testing/root.ts';
+import { operator, primary, watchEvents, within } from '../../operator/testing/shared-cluster.ts';
 import { clientOf } from '../../operator/testing/status.ts';
-import { operator, primary, watchEvents, within } from '../fixtures/operator/shared-cluster.ts';
 import { startMembers, type TestMember } from '../harness/servers.ts';
 
 const LIMIT = { timeout: 170_000 };

@@ -9,7 +9,6 @@ import { controlOf } from '../../operator/act/context.ts';
 import { closeClients } from '../../operator/act/demote.ts';
 import { sameEverywhere } from '../../operator/testing/load.ts';
 import { valueOnEach } from '../../operator/testing/root.ts';
-import { clientOf } from '../../operator/testing/status.ts';
 import {
   cluster,
   insertOn,
@@ -20,7 +19,8 @@ import {
   runningLoad,
   watchEvents,
   within,
-} from '../fixtures/operator/shared-cluster.ts';
+} from '../../operator/testing/shared-cluster.ts';
+import { clientOf } from '../../operator/testing/status.ts';
 import { stateOf, waitUntilHealthy, writeInto } from '../harness/cluster.ts';
 import { value } from '../harness/replication.ts';
 import type { TestMember } from '../harness/servers.ts';

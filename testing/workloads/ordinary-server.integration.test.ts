@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runCli } from '../../drills/harness/cli.ts';
 import type { SqlSession } from '../../drills/harness/sql.ts';
-import { set, TestStack } from '../fixtures/stack.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
+import { set, TestStack } from '../harness/test-stack.ts';
 
 /* A stack with the settings, functions and schemas that a migrated application brings along. */
 

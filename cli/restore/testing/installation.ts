@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { credentials, startObjectStore } from '../../../data/backup/testing/object-store.ts';
-import { TestStack } from '../../../testing/fixtures/stack.ts';
+import { TestStack } from '../../../testing/harness/test-stack.ts';
 
 /** Starts a database-only stack that backs up to an object store, with the database `shop`. */
 export async function startInstallation(...options: readonly string[]) {

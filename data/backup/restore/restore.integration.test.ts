@@ -12,8 +12,8 @@ import { waitFor } from '../../../drills/harness/wait.ts';
 import { portsFrom } from '../../../platform/local/stack/layout.ts';
 import type { StackStatus } from '../../../platform/status/view.ts';
 import { startLoad } from '../../../service/testing/load.ts';
-import { startUntilReady } from '../../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
+import { startUntilReady } from '../../../testing/harness/test-stack.ts';
 import { queryRestored } from '../../../testing/releases/release.ts';
 import { startS3 } from '../testing/s3.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { SLOW, waitFor } from '../../../drills/harness/wait.ts';
-import type { TestStack } from '../../../testing/fixtures/stack.ts';
+import type { TestStack } from '../../../testing/harness/test-stack.ts';
 import type { BackupView } from '../status.ts';
 
 /** Waits until a stack's backups can restore the present moment, and `isMet` holds. */

@@ -15,8 +15,8 @@ import {
 } from '../../../drills/harness/cli.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
 import { ask } from '../../../service/testing/http.ts';
-import { startUntilReady } from '../../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
+import { startUntilReady } from '../../../testing/harness/test-stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { storedShards } from '../shards/paths.ts';
 import { storedSecrets } from '../stack/data-directory.ts';

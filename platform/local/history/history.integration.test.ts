@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { until } from '../../../common/async/wait.ts';
 import type { History, HistoryEntry } from '../../../common/history/entry.ts';
 import { SLOW } from '../../../drills/harness/wait.ts';
-import { TestStack } from '../../../testing/fixtures/stack.ts';
+import { TestStack } from '../../../testing/harness/test-stack.ts';
 import { localHistory } from './read.ts';
 
 test(

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { TestStack } from '../../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
+import { TestStack } from '../../../testing/harness/test-stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 
 const OPTIONS = { timeout: 600_000 };

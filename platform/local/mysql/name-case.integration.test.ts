@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { TestStack } from '../../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { value } from '../../../testing/harness/replication.ts';
+import { TestStack } from '../../../testing/harness/test-stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 
 const OPTION = 'mysql.config.lower_case_table_names';

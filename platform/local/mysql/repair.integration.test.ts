@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { signalGroup } from '../../../common/system/processes.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { TestStack } from '../../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
+import { TestStack } from '../../../testing/harness/test-stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { pathsIn } from '../stack/layout.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { DiskFaults } from '../../../drills/harness/disk-faults.ts';
-import { TestStack } from '../../../testing/fixtures/stack.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
+import { TestStack } from '../../../testing/harness/test-stack.ts';
 import { slowTest } from '../../../testing/tiers.ts';
 import { pathsIn } from './layout.ts';
 

@@ -5,7 +5,6 @@ import { membersText } from '../../../common/mysql/members.ts';
 import { API_PATH } from '../../../common/names.ts';
 import { freePorts } from '../../../drills/harness/ports.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { runService } from '../../../testing/fixtures/service/stack.ts';
 import { value } from '../../../testing/harness/replication.ts';
 import type { TestMember } from '../../../testing/harness/servers.ts';
 import type { WriteLimits } from '../../http/waiting-writes.ts';
@@ -14,6 +13,7 @@ import { grow } from '../../shards/grow.ts';
 import { ShardMap } from '../../shards/known-map.ts';
 import { routeOf, shardOfId } from '../../shards/map.ts';
 import { type ApiResponse, ask, sameResponse, statusesOf } from '../http.ts';
+import { runService } from '../servers.ts';
 import {
   clientsOf,
   failOverShard0,

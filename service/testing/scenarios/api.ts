@@ -4,8 +4,8 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { API_PATH as PATH } from '../../../common/names.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { stack, webs, metric } from '../../../testing/fixtures/service/shared-stack.ts';
 import { type ApiResponse, type Ask, ask } from '../http.ts';
+import { stack, webs, metric } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 const [web] = webs;

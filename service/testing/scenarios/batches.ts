@@ -6,16 +6,8 @@ import type { RowDataPacket } from 'mysql2/promise';
 import { claim } from '../../../common/mysql-client/writes/once.ts';
 import { API_PATH as PATH } from '../../../common/names.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import {
-  count,
-  onReplicas,
-  operator,
-  primary,
-  stack,
-  webs,
-  metric,
-} from '../../../testing/fixtures/service/shared-stack.ts';
 import { type ApiResponse, ask, sameResponse, statusesOf } from '../http.ts';
+import { count, onReplicas, operator, primary, stack, webs, metric } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 

@@ -7,16 +7,9 @@ import { clientOf } from '../../../common/mysql-client/testing/client.ts';
 import { API_PATH } from '../../../common/names.ts';
 import { randomFrom } from '../../../common/values/random.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import {
-  onReplicas,
-  primary,
-  stack,
-  webs,
-  metric,
-  delayReplicas,
-} from '../../../testing/fixtures/service/shared-stack.ts';
 import { changeSources, openGaps, readFeed } from '../../cache/feed-table.ts';
 import { type ApiResponse, type Ask, ask, cookieOf } from '../http.ts';
+import { onReplicas, primary, stack, webs, metric, delayReplicas } from '../shared-stack.ts';
 
 // Tests when a client sees its own and other clients' writes, using real servers and two API
 // processes.

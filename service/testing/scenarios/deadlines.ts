@@ -5,18 +5,9 @@ import { before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PATH as PATH } from '../../../common/names.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import {
-  count,
-  create,
-  metric,
-  operator,
-  post,
-  primary,
-  stack,
-  webs,
-} from '../../../testing/fixtures/service/shared-stack.ts';
 import { value } from '../../../testing/harness/replication.ts';
 import { type ApiResponse, type Ask, ask, sameResponse, statusesOf } from '../http.ts';
+import { count, create, metric, operator, post, primary, stack, webs } from '../shared-stack.ts';
 import { addSlowTriggers, slowRow } from '../slow-triggers.ts';
 
 const LIMIT = { timeout: 60_000 };

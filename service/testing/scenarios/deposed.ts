@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { API_PATH } from '../../../common/names.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { post, primary, stack, webs } from '../../../testing/fixtures/service/shared-stack.ts';
 import { promote } from '../../../testing/harness/promote.ts';
 import { ask } from '../http.ts';
+import { post, primary, stack, webs } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 120_000 };
 /** The allowed staleness of a response without an X-Freshness header. */

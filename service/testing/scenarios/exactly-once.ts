@@ -2,15 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { API_PATH as PATH } from '../../../common/names.ts';
-import {
-  count,
-  post,
-  primary,
-  stack,
-  webs,
-} from '../../../testing/fixtures/service/shared-stack.ts';
 import { value } from '../../../testing/harness/replication.ts';
 import { type ApiResponse, type Ask, ask, sameResponse, statusesOf } from '../http.ts';
+import { count, post, primary, stack, webs } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 const NONE = `${PATH}/999999999`;

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { webs } from '../../../testing/fixtures/service/shared-stack.ts';
 import { resource } from '../../property/fields-and-order.ts';
 import { ask } from '../http.ts';
+import { webs } from '../shared-stack.ts';
 
 // A fixed seed keeps the generated cases reproducible.
 fc.configureGlobal({ seed: 20_160_507 });

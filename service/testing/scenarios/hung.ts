@@ -1,17 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  count,
-  onReplicas,
-  operator,
-  post,
-  stack,
-  webs,
-} from '../../../testing/fixtures/service/shared-stack.ts';
 import { untilCommitHangs } from '../../../testing/harness/replication.ts';
 import { type ApiResponse, almostOver } from '../http.ts';
 import { startLoad } from '../load.ts';
+import { count, onReplicas, operator, post, stack, webs } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 

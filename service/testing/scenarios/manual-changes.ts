@@ -2,15 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { API_PATH, DATABASE } from '../../../common/names.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import {
-  post,
-  primary,
-  stack,
-  webs,
-  create,
-  delayReplicas,
-} from '../../../testing/fixtures/service/shared-stack.ts';
 import { ask, cookieOf } from '../http.ts';
+import { post, primary, stack, webs, create, delayReplicas } from '../shared-stack.ts';
 
 // Cache invalidation after changes that are possible only with direct SQL, not through the API.
 

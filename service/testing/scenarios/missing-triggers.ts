@@ -2,15 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { API_PATH } from '../../../common/names.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import {
-  primary,
-  stack,
-  webs,
-  create,
-  metric,
-} from '../../../testing/fixtures/service/shared-stack.ts';
 import { value } from '../../../testing/harness/replication.ts';
 import { ask, cookieOf } from '../http.ts';
+import { primary, stack, webs, create, metric } from '../shared-stack.ts';
 
 // Tests that the cache is bypassed for tables that can change without an entry in the change feed.
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { API_PATH as PATH } from '../../../common/names.ts';
-import { count, stack, webs } from '../../../testing/fixtures/service/shared-stack.ts';
 import { type ApiResponse, type Ask, ask, statusesOf } from '../http.ts';
+import { count, stack, webs } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 const [web] = webs;

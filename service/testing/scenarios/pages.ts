@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RowDataPacket } from 'mysql2/promise';
 import { startCli, stdoutOf } from '../../../drills/harness/cli.ts';
-import { primary, stack } from '../../../testing/fixtures/service/shared-stack.ts';
 import { value } from '../../../testing/harness/replication.ts';
 import type { MadePage, Select } from '../../cache/pages.ts';
 import { fillList } from '../../property/sql.ts';
 import { Cursors, type PageRequest, readListQuery } from '../../resource/parameters.ts';
+import { primary, stack } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 90_000 };
 const ROWS = 20_000;

@@ -3,10 +3,10 @@ import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { SOURCE, type TestWeb, runService } from '../../../testing/fixtures/service/stack.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { value } from '../../../testing/harness/replication.ts';
 import { type ApiResponse, ask, cookieOf } from '../http.ts';
+import { SOURCE, type TestWeb, runService } from '../servers.ts';
 import {
   only,
   primaries,

@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Ended } from '../../../drills/harness/cli.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
-import { operator, post, stack, webs } from '../../../testing/fixtures/service/shared-stack.ts';
-import { type TestWeb, runService } from '../../../testing/fixtures/service/stack.ts';
 import { ask, hangUp } from '../http.ts';
 import { startLoad } from '../load.ts';
+import { type TestWeb, runService } from '../servers.ts';
+import { operator, post, stack, webs } from '../shared-stack.ts';
 
 const LIMIT = { timeout: 60_000 };
 
