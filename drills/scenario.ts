@@ -124,7 +124,8 @@ export interface Scenario<S extends DrillContext = Stage> {
   readonly prepare?: (stage: S) => Promise<void>;
   readonly fault: Fault<S>;
   readonly bounds: Bounds;
-  readonly needs: StackKind;
+  /** Default: any running stack will do. */
+  readonly needs?: StackKind;
   /** Starts a new stack for each run, because earlier faults would change its result. */
   readonly needsNewStack?: boolean;
   /** The Redis cache topology of the drill's stack. Default: `sentinel`. */
@@ -146,22 +147,16 @@ export interface Scenario<S extends DrillContext = Stage> {
 }
 
 /** A drill definition that may omit the defaults, which {@link scenariosOf} fills in. */
-export type DrillSpec<S extends DrillContext = Stage> = Omit<
-  Scenario<S>,
-  'bounds' | 'load' | 'needs'
-> &
-  Partial<Pick<Scenario<S>, 'needs' | 'load'>> & { readonly bounds?: Partial<Bounds> };
+export type DrillSpec<S extends DrillContext = Stage> = Omit<Scenario<S>, 'bounds' | 'load'> & {
+  readonly load?: LoadOptions;
+  readonly bounds?: Partial<Bounds>;
+};
 
 export const scenariosOf = <S extends DrillContext>(
-  written: readonly DrillSpec<S>[],
+  specs: readonly DrillSpec<S>[],
   { bounds, load }: Pick<Scenario, 'bounds' | 'load'>,
 ): readonly Scenario<S>[] =>
-  written.map((one) => ({
-    needs: 'any stack',
-    load,
-    ...one,
-    bounds: { ...bounds, ...one.bounds },
-  }));
+  specs.map((one) => ({ load, ...one, bounds: { ...bounds, ...one.bounds } }));
 
 /** No request may fail, and the stack heals within 30 seconds. */
 export const NOTHING_FAILS: Bounds = { failures: 'none', healMs: 30_000 };

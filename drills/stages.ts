@@ -40,7 +40,7 @@ export const refusalOfShards = (count: number, remedy: string): Problem =>
 /** Runs drills on the local stack that is already running, and leaves it running. */
 export const runningStages = (dataDir: string, common: SharedContext): Stages => ({
   stageFor: async ({ name, needs, cache, durability, hasFleet }) => {
-    if (needs !== 'any stack' || cache !== undefined || durability !== undefined) {
+    if (needs !== undefined || cache !== undefined || durability !== undefined) {
       throw new Problem(`${name} requires its own stack: omit --here.`);
     }
     const stack = await Stack.find(dataDir);
@@ -54,7 +54,7 @@ export const runningStages = (dataDir: string, common: SharedContext): Stages =>
 
 /** Drills with the same key can share a temporary stack. */
 export const stackKeyOf = ({ needs, cache = 'sentinel', durability = 'synced' }: Needs): string =>
-  `${needs === 'its own stack' ? 'any stack' : needs}, ${cache}, ${durability}`;
+  `${needs ?? 'its own stack'}, ${cache}, ${durability}`;
 
 type SharedOptions = Pick<OwnStackOptions, 'production' | 'hasDiskFaults' | 'settings'>;
 

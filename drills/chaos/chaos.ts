@@ -95,16 +95,7 @@ export async function runChaos<S extends DrillContext>(
         markers.push(marker);
         const bounds = { failures, healMs };
         // `play` holds the connections of `--production`, so a round must not open its own.
-        const scenario = {
-          name,
-          says,
-          fault,
-          needs: 'any stack',
-          load,
-          calm,
-          bounds,
-          hasFleet: true,
-        } as const;
+        const scenario = { name, says, fault, load, calm, bounds, hasFleet: true };
         const { outcome, rows } = await runOnce(scenario, stage, { run, marker, file });
         rounds.push(outcome);
         const isBroken = outcome.kind === 'broken';

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { runCli, startCli } from '../harness/cli.ts';
 import type { Outcome } from '../results.ts';
@@ -14,15 +12,11 @@ slowTest(
   async (t) => {
     const [missing] = await missingToolchains(DRIVER_TOOLCHAINS);
     if (missing !== undefined) return t.skip(`requires ${missing}`);
-    const env = { NODE_OPTIONS: `--import=${import.meta.resolve('./testing/mutate.ts')}` };
-    const out = mkdtempSync(join(tmpdir(), 'holdfast-drill-test-'));
+    const NODE_OPTIONS = `--import=${import.meta.resolve('./testing/mutate.ts')}`;
+    const [out, TMPDIR] = [temporaryDirectory('holdfast-drill-test-'), temporaryDirectory('hf-')];
     const args = ['drill', 'gateway-drivers', '--json', '--no-time-limits', '--out', out];
-    const { child, ended } = startCli(args, env);
-    t.after(async () => {
-      child.kill('SIGTERM');
-      const kept = /The data and logs are kept in (\S+)\./.exec((await ended).stderr)?.[1];
-      for (const path of [out, kept ?? out]) rmSync(path, { recursive: true, force: true });
-    });
+    const { child, ended } = startCli(args, { NODE_OPTIONS, TMPDIR });
+    t.after(() => child.kill('SIGTERM'));
     const { code, stdout, stderr } = await ended;
     assert.notEqual(stdout, '', stderr);
     const [outcome] = (JSON.parse(stdout) as { outcomes: Outcome[] }).outcomes;

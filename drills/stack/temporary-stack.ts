@@ -28,11 +28,11 @@ const STOP_MS = 45_000;
  * - `links`: proxied connections that the drill can cut
  * - `disks`, `clocks`: a separate disk or clock for each MySQL member
  */
-export type StackKind = 'any stack' | 'its own stack' | 'links' | 'disks' | 'clocks' | 'virtual IP';
+export type StackKind = 'its own stack' | 'links' | 'disks' | 'clocks' | 'virtual IP';
 
 /** The options for creating a temporary stack. */
 export interface OwnStackOptions {
-  readonly needs?: StackKind;
+  readonly needs?: StackKind | undefined;
   readonly cache?: CacheLayer;
   /** The backup repository. By default, backups are off. */
   readonly repository?: string;
@@ -150,14 +150,9 @@ export class OwnStack extends CliStack implements FaultInjectors {
     const exited = new AbortController();
     running.child.once('exit', () => exited.abort());
     const either = AbortSignal.any([signal, exited.signal]);
-    const wait = {
-      what: 'The start of the stack',
-      timeoutMs: START_MS,
-      everyMs: 200,
-      signal: either,
-    };
+    const wait = { what: 'The start of the stack', timeoutMs: START_MS, everyMs: 200 };
     try {
-      const stack = await until(wait, () => Stack.find(this.dataDir));
+      const stack = await until({ ...wait, signal: either }, () => Stack.find(this.dataDir));
       await stack.waitForHealth(START_MS, either);
       return stack;
     } catch (cause) {

@@ -38,7 +38,7 @@ export async function underLoad(
   const recording = new Recording();
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
   const { outcome } = await runOnce(
-    { name: 'test', says: t.name, needs: 'any stack', load, bounds: { failures }, calm, fault },
+    { name: 'test', says: t.name, load, bounds: { failures }, calm, fault },
     { stack, own: null, now: sharedNow, signal: t.signal, note: () => undefined, recording },
     { run: 1, marker: newMarker(), file: join(directory, 'history.jsonl') },
   );

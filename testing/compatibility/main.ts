@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { Argument, Command, InvalidArgumentError } from 'commander';
 import { ROOT } from '../../common/paths.ts';
 import { reasonOf } from '../../common/terminal/reports.ts';
+import { untilInterrupted } from '../../drills/command.ts';
 import { missingToolchains } from '../../drills/gateway/toolchains.ts';
 import { hardware } from '../figures/tables/record.ts';
 import { testPrograms } from '../harness/servers.ts';
@@ -50,11 +51,9 @@ const counts: FaultCounts = {
   'password change': options.passwordChanges,
 };
 
-const interrupted = new AbortController();
-for (const name of ['SIGINT', 'SIGTERM']) process.on(name, () => interrupted.abort());
 const note = (text: string): void =>
   void process.stdout.write(`[${process.uptime().toFixed(0)} s] ${text}\n`);
-const context: Context = { note, signal: interrupted.signal };
+const context: Context = { note, signal: untilInterrupted('The run was interrupted.') };
 
 async function install(rows: readonly Row[]): Promise<readonly Trial[]> {
   const trials: Trial[] = [];

@@ -1,24 +1,9 @@
-import { createConnection, type Connection, type RowDataPacket } from 'mysql2/promise';
+import type { RowDataPacket } from 'mysql2/promise';
 import type { Account } from '../../drills/gateway/database.ts';
+import { connectSql, type SqlSession } from '../../drills/harness/sql.ts';
 
-export async function connect({
-  host,
-  port,
-  user,
-  password,
-  database,
-}: Account): Promise<Connection & Disposable> {
-  const sql = await createConnection({
-    host,
-    port,
-    user,
-    password,
-    database,
-    allowPublicKeyRetrieval: true,
-  });
-  sql.on('error', () => undefined);
-  return Object.assign(sql, { [Symbol.dispose]: () => sql.destroy() });
-}
+export const connect = ({ host, port, user, password, database }: Account): Promise<SqlSession> =>
+  connectSql({ host, port, user, password, database, allowPublicKeyRetrieval: true });
 
 /**
  * Returns the definitions of all tables that the account can see. Also returns the rows of the
