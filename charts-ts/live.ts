@@ -1,6 +1,6 @@
 import { ConfigError } from '../common/config/environment.ts';
 import type { Settings } from '../common/config/settings.ts';
-import { APP, LABELS } from '../common/deployment/kubernetes.ts';
+import { labelSelector } from '../common/deployment/kubernetes.ts';
 import { shardNamespace } from '../common/deployment/shard-names.ts';
 import { Kube } from '../common/kubernetes-client/client.ts';
 
@@ -18,7 +18,7 @@ export async function liveStatefulSets({
   for (let shard = 0; shard <= mysql.shards; shard += 1) {
     const sets = await kube
       .in(shardNamespace(namespace, shard))
-      .list('statefulSets', `${LABELS.name}=${APP}`);
+      .list('statefulSets', labelSelector());
     // The items of a list have no kind.
     found.push(...sets.map(({ metadata, spec }) => ({ kind: 'StatefulSet', metadata, spec })));
     if (found.length === 0)

@@ -44,10 +44,15 @@ const containers = pods.flatMap(({ initContainers = [], containers: others }) =>
  * noise.
  */
 function readable(documents: readonly unknown[]): string {
-  const text = documents
-    .map((document) => stringify(document, { lineWidth: 0, sortMapEntries: true }))
-    .join('---\n');
-  return text
+  const texts = documents.map((one) => stringify(one, { lineWidth: 0, sortMapEntries: true }));
+  // Objects that differ only in the ordinal of their own name, such as the pods' Services, appear once.
+  const ordinalName = (text: string): string | undefined => /^ {2}name: (\w+-\d)$/m.exec(text)?.[1];
+  const groups = Map.groupBy(texts, (text) => text.replaceAll(ordinalName(text) ?? 'NAME', 'NAME'));
+  return [...groups]
+    .map(([text, same]) =>
+      same.length === 1 ? same.join('') : `# NAME: ${same.map(ordinalName).join(', ')}\n${text}`,
+    )
+    .join('---\n')
     .replaceAll(/^( {2}[\w.-]+\.sh): \|\n(?:(?: {4}.*)?\n)*/gm, '$1: (charts-ts/scripts)\n')
     .replaceAll(new RegExp(`(${ANNOTATIONS.checksum}): .*`, 'g'), '$1: (digest)');
 }

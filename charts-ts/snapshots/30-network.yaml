@@ -673,13 +673,14 @@ spec:
     - Ingress
     - Egress
 ---
+# NAME: mysql-0, mysql-1, mysql-2
 apiVersion: v1
 kind: Service
 metadata:
   labels:
     app.kubernetes.io/component: mysql
     app.kubernetes.io/name: holdfast
-  name: mysql-0
+  name: NAME
   namespace: holdfast
 spec:
   ports:
@@ -701,64 +702,4 @@ spec:
   selector:
     app.kubernetes.io/component: mysql
     app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: mysql-0
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: mysql
-    app.kubernetes.io/name: holdfast
-  name: mysql-1
-  namespace: holdfast
-spec:
-  ports:
-    - appProtocol: mysql
-      name: mysql
-      port: 3306
-      protocol: TCP
-      targetPort: mysql
-    - appProtocol: mysql
-      name: mysql-admin
-      port: 33062
-      protocol: TCP
-      targetPort: mysql-admin
-    - name: sync-proxy
-      port: 3310
-      protocol: TCP
-      targetPort: sync-proxy
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: mysql
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: mysql-1
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: mysql
-    app.kubernetes.io/name: holdfast
-  name: mysql-2
-  namespace: holdfast
-spec:
-  ports:
-    - appProtocol: mysql
-      name: mysql
-      port: 3306
-      protocol: TCP
-      targetPort: mysql
-    - appProtocol: mysql
-      name: mysql-admin
-      port: 33062
-      protocol: TCP
-      targetPort: mysql-admin
-    - name: sync-proxy
-      port: 3310
-      protocol: TCP
-      targetPort: sync-proxy
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: mysql
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: mysql-2
+    statefulset.kubernetes.io/pod-name: NAME

@@ -18,13 +18,14 @@ spec:
     app.kubernetes.io/component: redis
     app.kubernetes.io/name: holdfast
 ---
+# NAME: redis-0, redis-1, redis-2, redis-3, redis-4, redis-5, redis-6, redis-7, redis-8
 apiVersion: v1
 kind: Service
 metadata:
   labels:
     app.kubernetes.io/component: redis
     app.kubernetes.io/name: holdfast
-  name: redis-0
+  name: NAME
   namespace: holdfast
 spec:
   ports:
@@ -36,167 +37,7 @@ spec:
   selector:
     app.kubernetes.io/component: redis
     app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: redis-0
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-  name: redis-1
-  namespace: holdfast
-spec:
-  ports:
-    - name: redis
-      port: 6379
-      protocol: TCP
-      targetPort: redis
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: redis-1
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-  name: redis-2
-  namespace: holdfast
-spec:
-  ports:
-    - name: redis
-      port: 6379
-      protocol: TCP
-      targetPort: redis
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: redis-2
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-  name: redis-3
-  namespace: holdfast
-spec:
-  ports:
-    - name: redis
-      port: 6379
-      protocol: TCP
-      targetPort: redis
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: redis-3
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-  name: redis-4
-  namespace: holdfast
-spec:
-  ports:
-    - name: redis
-      port: 6379
-      protocol: TCP
-      targetPort: redis
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: redis-4
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-  name: redis-5
-  namespace: holdfast
-spec:
-  ports:
-    - name: redis
-      port: 6379
-      protocol: TCP
-      targetPort: redis
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: redis-5
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-  name: redis-6
-  namespace: holdfast
-spec:
-  ports:
-    - name: redis
-      port: 6379
-      protocol: TCP
-      targetPort: redis
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: redis-6
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-  name: redis-7
-  namespace: holdfast
-spec:
-  ports:
-    - name: redis
-      port: 6379
-      protocol: TCP
-      targetPort: redis
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: redis-7
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-  name: redis-8
-  namespace: holdfast
-spec:
-  ports:
-    - name: redis
-      port: 6379
-      protocol: TCP
-      targetPort: redis
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: redis
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: redis-8
+    statefulset.kubernetes.io/pod-name: NAME
 ---
 apiVersion: v1
 kind: Service
@@ -218,13 +59,14 @@ spec:
     app.kubernetes.io/component: sentinel
     app.kubernetes.io/name: holdfast
 ---
+# NAME: sentinel-0, sentinel-1, sentinel-2, sentinel-3, sentinel-4, sentinel-5, sentinel-6, sentinel-7, sentinel-8
 apiVersion: v1
 kind: Service
 metadata:
   labels:
     app.kubernetes.io/component: sentinel
     app.kubernetes.io/name: holdfast
-  name: sentinel-0
+  name: NAME
   namespace: holdfast
 spec:
   ports:
@@ -236,167 +78,7 @@ spec:
   selector:
     app.kubernetes.io/component: sentinel
     app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: sentinel-0
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-  name: sentinel-1
-  namespace: holdfast
-spec:
-  ports:
-    - name: sentinel
-      port: 26379
-      protocol: TCP
-      targetPort: sentinel
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: sentinel-1
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-  name: sentinel-2
-  namespace: holdfast
-spec:
-  ports:
-    - name: sentinel
-      port: 26379
-      protocol: TCP
-      targetPort: sentinel
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: sentinel-2
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-  name: sentinel-3
-  namespace: holdfast
-spec:
-  ports:
-    - name: sentinel
-      port: 26379
-      protocol: TCP
-      targetPort: sentinel
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: sentinel-3
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-  name: sentinel-4
-  namespace: holdfast
-spec:
-  ports:
-    - name: sentinel
-      port: 26379
-      protocol: TCP
-      targetPort: sentinel
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: sentinel-4
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-  name: sentinel-5
-  namespace: holdfast
-spec:
-  ports:
-    - name: sentinel
-      port: 26379
-      protocol: TCP
-      targetPort: sentinel
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: sentinel-5
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-  name: sentinel-6
-  namespace: holdfast
-spec:
-  ports:
-    - name: sentinel
-      port: 26379
-      protocol: TCP
-      targetPort: sentinel
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: sentinel-6
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-  name: sentinel-7
-  namespace: holdfast
-spec:
-  ports:
-    - name: sentinel
-      port: 26379
-      protocol: TCP
-      targetPort: sentinel
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: sentinel-7
----
-apiVersion: v1
-kind: Service
-metadata:
-  labels:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-  name: sentinel-8
-  namespace: holdfast
-spec:
-  ports:
-    - name: sentinel
-      port: 26379
-      protocol: TCP
-      targetPort: sentinel
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/component: sentinel
-    app.kubernetes.io/name: holdfast
-    statefulset.kubernetes.io/pod-name: sentinel-8
+    statefulset.kubernetes.io/pod-name: NAME
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

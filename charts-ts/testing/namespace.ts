@@ -6,10 +6,11 @@ import { join } from 'node:path';
 import { settingsFrom } from '../../common/config/settings.ts';
 import {
   CERTIFICATE_SECRET,
+  certifiedNames,
+  EXEC_ROOT_CLIENT,
   SECRET,
   STATE_CONFIG_MAP,
   STATE_KEYS,
-  certifiedNames,
 } from '../../common/deployment/kubernetes.ts';
 import { newSecret, SECRET_KEYS } from '../../common/security/secrets.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
@@ -90,8 +91,7 @@ export class TestNamespace {
 
   /** Runs SQL statements as root, over the Unix socket. */
   sql(pod: string, text: string): string {
-    const script = `MYSQL_PWD=$(cat /etc/holdfast-passwords/root) \
-      exec mysql -uroot -S /run/mysqld/mysqld.sock -N -e "$1"`;
+    const script = `${EXEC_ROOT_CLIENT} -N -e "$1"`;
     return this.kubectl(['exec', pod, '-c', 'mysql', '--', 'sh', '-c', script, '-', text]);
   }
 

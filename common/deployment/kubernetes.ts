@@ -43,6 +43,10 @@ export const LABELS = {
 /** The value of {@link LABELS.name} on every object. */
 export const APP = 'holdfast';
 
+/** The label selector for all objects of an installation, or for those of one component. */
+export const labelSelector = (component?: string): string =>
+  `${LABELS.name}=${APP}${component === undefined ? '' : `,${LABELS.component}=${component}`}`;
+
 export const ANNOTATIONS = {
   /** A workload's configured replica count. The operator scales the workload when this changes. */
   initialReplicas: 'holdfast/initial-replicas',
@@ -150,6 +154,9 @@ export const hasBuiltInRepository = ({ containers = [] }: WithEnvironment = {}):
 
 /** The directory in MySQL pods where the account passwords are mounted, one file per key. */
 export const PASSWORDS_PATH = '/etc/holdfast-passwords';
+
+/** Shell code that replaces the shell in a MySQL container with a client that logs in as root. */
+export const EXEC_ROOT_CLIENT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root}) exec mysql -uroot -S /run/mysqld/mysqld.sock`;
 
 /** The ConfigMap for the operator's state. The operator creates and owns it. */
 export const STATE_CONFIG_MAP = 'holdfast-state';

@@ -1,4 +1,4 @@
-import { APP, LABELS, STATE_KEYS } from '../../common/deployment/kubernetes.ts';
+import { labelSelector, STATE_KEYS } from '../../common/deployment/kubernetes.ts';
 import type { Api, List, Paths, Pod } from '../../common/kubernetes-client/api.ts';
 import { hasOlderPods, rollingUpgradeRefusal } from '../../common/upgrades/older-pods.ts';
 import type { State } from './state.ts';
@@ -22,7 +22,7 @@ interface Dependencies {
  */
 export async function admitPods({ api, paths, state }: Dependencies): Promise<void> {
   if (STATE_KEYS.admitted in (await state.read())) return;
-  const path = `${paths.pods()}?labelSelector=${encodeURIComponent(`${LABELS.name}=${APP}`)}`;
+  const path = `${paths.pods()}?labelSelector=${encodeURIComponent(labelSelector())}`;
   const { items } = await api.call<List<Pod>>({ verb: 'get', path });
   if (hasOlderPods(items)) {
     throw new UpgradeRefused(

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { APP, LABELS, LEASE } from '../../common/deployment/kubernetes.ts';
+import { labelSelector, LEASE } from '../../common/deployment/kubernetes.ts';
 import { Api, defaultKubeConfig, pathsOf, type Paths } from '../../common/kubernetes-client/api.ts';
 import { USERS } from '../../common/names.ts';
 import { fetchJsonFrom } from '../../common/system/http.ts';
@@ -121,7 +121,7 @@ class KubernetesHost implements Host {
     this.#watch = new PodWatch({
       api,
       path: paths.pods(),
-      labelSelector: `${LABELS.name}=${APP}`,
+      labelSelector: labelSelector(),
       pods,
       clock,
       changed: () => {

@@ -3,6 +3,7 @@ import {
   ANNOTATIONS,
   APP,
   LABELS,
+  labelSelector,
   STATE_CONFIG_MAP,
   WORKLOADS,
 } from '../../common/deployment/kubernetes.ts';
@@ -112,9 +113,7 @@ export class State {
   }
 
   async #claims(): Promise<readonly Claim[]> {
-    const selector = encodeURIComponent(
-      `${LABELS.name}=${APP},${LABELS.component}=${WORKLOADS.mysql}`,
-    );
+    const selector = encodeURIComponent(labelSelector(WORKLOADS.mysql));
     return (
       await this.#api.call<List<Claim>>({
         verb: 'get',

@@ -1,9 +1,10 @@
 import type { Settings } from '../../common/config/settings.ts';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { shardNamespace } from '../../common/deployment/shard-names.ts';
-import { NotRunningError, Problem } from '../../common/errors/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { UsageError } from '../../common/terminal/command.ts';
+import { notInstalled } from './access/in-pods.ts';
 import { annotationOf, HELD, imageOf, isUpgrading, type Members } from './installation/releases.ts';
 import { installedSettings } from './installed-settings.ts';
 import { installedShards, parentOf } from './shard-count.ts';
@@ -35,12 +36,7 @@ export function whyNotAdoptable(sets: readonly Members[], namespace: string): st
  */
 export async function adoptableSettings(kube: Kube): Promise<Settings> {
   const { namespace } = kube;
-  if ((await kube.find('statefulSets', WORKLOADS.mysql)) === undefined) {
-    throw new NotRunningError(
-      `There is nothing to adopt: holdfast is not installed in the namespace ${namespace} of the ` +
-        'current kubectl context. Choose another namespace with --namespace.',
-    );
-  }
+  if ((await kube.find('statefulSets', WORKLOADS.mysql)) === undefined) throw notInstalled(kube);
   const parent = await parentOf(kube);
   if (parent !== '')
     throw new UsageError(

@@ -1,11 +1,12 @@
 import { DEFAULTS } from '../../common/config/settings.ts';
 import { WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { SHARD_OF_LABEL } from '../../common/deployment/shard-names.ts';
-import { NotRunningError, Problem } from '../../common/errors/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { UsageError } from '../../common/terminal/command.ts';
 import type { Release, Upgrade } from '../maintenance/installation.ts';
 import type { RecordStore } from '../maintenance/record.ts';
+import { notInstalled } from './access/in-pods.ts';
 import { upgradeIn, whyNotBegin, type Members } from './installation/releases.ts';
 import { recordStore } from './installation/stores.ts';
 import { probeImage } from './mysql-probe.ts';
@@ -15,10 +16,7 @@ import { probeImage } from './mysql-probe.ts';
 async function membersIn(kube: Kube): Promise<Members> {
   const set = await kube.find('statefulSets', WORKLOADS.mysql);
   if (set !== undefined) return set;
-  throw new NotRunningError(
-    `holdfast is not installed in the namespace ${kube.namespace} of the current ` +
-      'kubectl context. Choose another namespace with --namespace.',
-  );
+  throw notInstalled(kube);
 }
 
 async function requireReconciler(kube: Kube): Promise<void> {

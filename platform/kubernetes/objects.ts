@@ -2,6 +2,7 @@ import type {
   V1ContainerStatus,
   V1Deployment,
   V1Node,
+  V1Pod,
   V1PodSpec,
   V1StatefulSet,
 } from '@kubernetes/client-node';
@@ -24,8 +25,8 @@ export interface Snapshot {
 }
 
 /** Whether a pod or node has the given status condition set to True. */
-export const has = ({ status }: Pick<Pod | Node, 'status'>, type: string): boolean =>
-  status.conditions?.some((one) => one.type === type && one.status === 'True') ?? false;
+export const has = ({ status }: Pick<V1Pod | V1Node, 'status'>, type: string): boolean =>
+  status?.conditions?.some((one) => one.type === type && one.status === 'True') ?? false;
 
 export const componentOf = ({ metadata }: Pod): string => metadata.labels?.[LABELS.component] ?? '';
 

@@ -2,13 +2,14 @@ import { TIERS, type Counts, type WantedCounts } from '../../common/config/secti
 import { CONTROLLER } from '../../common/deployment/custom-resource.ts';
 import { needsApi } from '../../common/deployment/database-only.ts';
 import { EDGE_NODE_LABEL, WORKLOADS } from '../../common/deployment/kubernetes.ts';
-import { NotRunningError, Problem } from '../../common/errors/problem.ts';
+import { Problem } from '../../common/errors/problem.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
 import { replicasOf } from '../../operator/kubernetes/workloads/counts.ts';
 import { refusal } from '../maintenance/request.ts';
 import { whyNotEdges, whyNotSentinels } from '../maintenance/scale/placement.ts';
 import { requestCounts } from '../maintenance/scale/request.ts';
 import { ignoreForbidden } from './access/forbidden.ts';
+import { notRunning } from './access/in-pods.ts';
 import { findResource } from './holdfast-resource.ts';
 import { kubernetesTiers, resourceOf } from './installation/scale.ts';
 import { kubernetesRecord } from './maintenance.ts';
@@ -24,10 +25,7 @@ export async function currentCounts(kube: Kube): Promise<Counts & WantedCounts> 
   const found = await Promise.all(TIERS.map((tier) => kube.find(resourceOf(tier), tier)));
   if (shards === 1 && found[0] === undefined) {
     if (await kube.find('statefulSets', WORKLOADS.mysql)) throw needsApi('holdfast scale');
-    throw new NotRunningError(
-      `holdfast is not running in the namespace ${kube.namespace} of the current kubectl context. ` +
-        'Install it (see docs/guides/kubernetes.md), or choose another namespace with --namespace.',
-    );
+    throw notRunning(kube);
   }
   const tiers = found.map((workload, at) => [TIERS[at], workload ? replicasOf(workload) : 0]);
   return { ...(Object.fromEntries(tiers) as Counts), ...(shards > 1 && { shards }) };

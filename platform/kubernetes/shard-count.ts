@@ -1,4 +1,4 @@
-import { APP, LABELS, WORKLOADS } from '../../common/deployment/kubernetes.ts';
+import { labelSelector, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import {
   SHARDS_CONFIG_MAP,
   SHARD_OF_LABEL,
@@ -23,7 +23,7 @@ export const shardsIn = (pods: readonly Pod[]): number =>
 
 /** How many shards the installation has, including those that are being added. */
 export const installedShards = async (kube: Kube): Promise<number> =>
-  shardsIn(await kube.list('pods', `${LABELS.name}=${APP}`));
+  shardsIn(await kube.list('pods', labelSelector()));
 
 /**
  * For an additional shard's namespace, returns the installation's main namespace. Otherwise returns

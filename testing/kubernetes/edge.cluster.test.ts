@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { APP, LABELS } from '../../common/deployment/kubernetes.ts';
 import type { Certified } from '../../common/security/certificate.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { listPods } from '../../platform/kubernetes/installation/observe.ts';
+import { listPods } from '../../platform/kubernetes/access/in-pods.ts';
 import { issue, overHttp1 } from '../../service/access/testing/https.ts';
 import {
   FIRST_TOKENS,

@@ -1,12 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import {
-  CERTIFICATE_SECRET,
-  PORTS,
-  SECRET,
-  serviceHost,
-  VIRTUAL_IP_CONFIG_MAP,
-} from '../../../common/deployment/kubernetes.ts';
+import { PORTS, VIRTUAL_IP_CONFIG_MAP } from '../../../common/deployment/kubernetes.ts';
 import { entryOf } from '../../../common/history/classify.ts';
 import { COLLECT_MS, Collector } from '../../../common/history/collector.ts';
 import type { Recorder } from '../../../common/history/recorder.ts';
@@ -15,8 +9,7 @@ import { REDIS_MASTER } from '../../../common/names.ts';
 import { fetchJsonFrom } from '../../../common/system/http.ts';
 import type { KubernetesConfig } from '../../config.ts';
 import type { Pods } from '../pods.ts';
-import { readSecret } from '../secrets/secret.ts';
-import { askSentinel } from '../workloads/sentinels.ts';
+import { askSentinel, readSentinelLogin, type SentinelLogin } from '../workloads/sentinels.ts';
 import { podEvents } from './pod-events.ts';
 
 const TIMEOUT_MS = 2000;
@@ -42,7 +35,7 @@ export class LayerEvents {
   readonly #timer: NodeJS.Timeout;
   /** Undefined on a standby. Each term starts with a new one, since another leader has recorded. */
   #collector: Collector | undefined;
-  #login: Promise<{ readonly password: string; readonly ca: string }> | undefined;
+  #login: Promise<SentinelLogin> | undefined;
   #isPolling = false;
 
   constructor(config: KubernetesConfig, dependencies: Dependencies) {
@@ -102,30 +95,19 @@ export class LayerEvents {
     this.#isPolling = false;
   }
 
-  async #masterAt(sentinel: string): Promise<string | undefined> {
-    const host = this.#parts.pods.get(sentinel)?.status?.podIP;
-    if (host === undefined) return undefined;
+  async #masterAt(name: string): Promise<string | undefined> {
+    const { api, paths, pods } = this.#parts;
+    if (pods.get(name)?.status?.podIP === undefined) return undefined;
     try {
-      const { password, ca } = await (this.#login ??= this.#readLogin());
-      const tls = { ca, servername: serviceHost(sentinel, this.#config.namespace) };
+      const login = await (this.#login ??= readSentinelLogin(api, paths));
+      const sentinel = { pods, namespace: this.#config.namespace, name };
       const command = `SENTINEL GET-MASTER-ADDR-BY-NAME ${REDIS_MASTER}`;
-      const [master = ''] = await askSentinel({ host, password, tls }, command);
+      const [master = ''] = await askSentinel(sentinel, login, command);
       return /^redis-\d+/.exec(master)?.[0];
     } catch (error) {
       // The password or the CA may have been rotated.
       this.#login = undefined;
       throw error;
     }
-  }
-
-  async #readLogin(): Promise<{ readonly password: string; readonly ca: string }> {
-    const { api, paths } = this.#parts;
-    const [passwords, certificates] = await Promise.all(
-      [SECRET.name, CERTIFICATE_SECRET.name].map((name) => readSecret(api, paths.secrets(name))),
-    );
-    return {
-      password: passwords?.values[SECRET.redis] ?? '',
-      ca: certificates?.values[CERTIFICATE_SECRET.ca] ?? '',
-    };
   }
 }

@@ -85,23 +85,14 @@ export class SentinelReconciler {
 
   async #reconcile(sets: RedisSets, stop: AbortController): Promise<void> {
     const { api, paths, namespace, pods, lease, log } = this.#parts;
-    const [passwords, certificates] = await Promise.all(
-      [SECRET.name, CERTIFICATE_SECRET.name].map((name) => readSecret(api, paths.secrets(name))),
-    );
-    const password = passwords?.values[SECRET.redis] ?? '';
-    const ca = certificates?.values[CERTIFICATE_SECRET.ca] ?? '';
+    const login = await readSentinelLogin(api, paths);
     await reconcileSentinels({
       sentinels: podNames('sentinel', replicasOf(sets.sentinel)),
       servers: redisEndpoints(namespace, 'redis', replicasOf(sets.redis)),
       ask: async (name, command) => {
         if (!lease.held) stop.abort();
         stop.signal.throwIfAborted();
-        // Connect by IP address, because a DNS lookup would compete for threads with the lookups of
-        // the MySQL members.
-        const host = pods.get(name)?.status?.podIP;
-        if (host === undefined) throw new Error(`${name} has no IP address`);
-        const tls = { ca, servername: serviceHost(name, namespace) };
-        return await askSentinel({ host, password, tls }, command);
+        return await askSentinel({ pods, namespace, name }, login, command);
       },
       report: (step) => log.info(step),
       signal: stop.signal,
@@ -109,16 +100,40 @@ export class SentinelReconciler {
   }
 }
 
-interface Login {
-  readonly host: string;
+export interface SentinelLogin {
   readonly password: string;
-  readonly tls: { readonly ca: string; readonly servername: string };
+  readonly ca: string;
 }
 
-/** Sends one command on a connection of its own. */
-export async function askSentinel(login: Login, command: string): Promise<readonly string[]> {
+/** @throws ApiError */
+export async function readSentinelLogin(api: Api, paths: Paths): Promise<SentinelLogin> {
+  const [passwords, certificates] = await Promise.all(
+    [SECRET.name, CERTIFICATE_SECRET.name].map((name) => readSecret(api, paths.secrets(name))),
+  );
+  return {
+    password: passwords?.values[SECRET.redis] ?? '',
+    ca: certificates?.values[CERTIFICATE_SECRET.ca] ?? '',
+  };
+}
+
+/** Sends one command to a Sentinel's pod, on a connection of its own. */
+export async function askSentinel(
+  {
+    pods,
+    namespace,
+    name: pod,
+  }: Pick<Dependencies, 'pods' | 'namespace'> & { readonly name: string },
+  { password, ca }: SentinelLogin,
+  command: string,
+): Promise<readonly string[]> {
+  // Connect by IP address, because a DNS lookup would compete for threads with the lookups of the
+  // MySQL members.
+  const host = pods.get(pod)?.status?.podIP;
+  if (host === undefined) throw new Error(`${pod} has no IP address`);
   const sentinel = new Redis({
-    ...login,
+    host,
+    password,
+    tls: { ca, servername: serviceHost(pod, namespace) },
     port: PORTS.sentinel,
     lazyConnect: true,
     enableReadyCheck: false,

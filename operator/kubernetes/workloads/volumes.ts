@@ -1,5 +1,5 @@
 import { mebibytes } from '../../../common/config/quantity.ts';
-import { APP, LABELS } from '../../../common/deployment/kubernetes.ts';
+import { labelSelector } from '../../../common/deployment/kubernetes.ts';
 import { EXPANDABLE_CLAIMS, GROW_TO_ANNOTATION } from '../../../common/deployment/volumes.ts';
 import {
   hasStatus,
@@ -56,7 +56,7 @@ export class VolumeExpander {
     for (const [workload, names] of Object.entries(EXPANDABLE_CLAIMS)) {
       const size = await this.#wantedSize(workload);
       if (size === undefined) continue;
-      const selector = encodeURIComponent(`${LABELS.name}=${APP},${LABELS.component}=${workload}`);
+      const selector = encodeURIComponent(labelSelector(workload));
       const path = `${paths.claims()}?labelSelector=${selector}`;
       const { items } = await api.call<List<Claim>>({ verb: 'get', path });
       const small = items.filter(

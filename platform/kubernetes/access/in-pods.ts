@@ -1,4 +1,10 @@
-import { APP, LABELS, LEASE, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import {
+  LABELS,
+  labelSelector,
+  LEASE,
+  WORKLOADS,
+  type Workload,
+} from '../../../common/deployment/kubernetes.ts';
 import type { OperatorResponse, Order } from '../../../common/deployment/operator-api.ts';
 import { NotRunningError, Problem } from '../../../common/errors/problem.ts';
 import { ApiError } from '../../../common/kubernetes-client/api.ts';
@@ -10,15 +16,30 @@ import { componentOf, isOver, type Pod } from '../objects.ts';
 
 export const CHECK_STATUS = 'Check npx holdfast --target kubernetes status, then retry';
 
+/** The error for a namespace without a running installation. */
+export const notRunning = ({ namespace }: Kube): NotRunningError =>
+  new NotRunningError(
+    `holdfast is not running in the namespace ${namespace} of the current kubectl context. ` +
+      'Install it (see docs/guides/kubernetes.md), or choose another namespace with --namespace. ' +
+      `If Helm has just installed it, check kubectl -n ${namespace} get holdfast -o wide.`,
+  );
+
+/** The error for a namespace that lacks an object of every installation. */
+export const notInstalled = ({ namespace }: Kube): NotRunningError =>
+  new NotRunningError(
+    `holdfast is not installed in the namespace ${namespace} of the current kubectl context. ` +
+      'Install it, or choose another namespace with --namespace.',
+  );
+
+/** The pods of one workload or of all, including those that are terminating. */
+export const listPods = async (kube: Kube, workload?: Workload): Promise<readonly Pod[]> =>
+  (await kube.list('pods', labelSelector(workload))).filter((pod) => !isOver(pod));
+
 /** All pods of the installation. @throws NotRunningError when there are none */
 export async function podsIn(kube: Kube): Promise<readonly Pod[]> {
-  const pods = (await kube.list('pods', `${LABELS.name}=${APP}`)).filter((pod) => !isOver(pod));
-  if (pods.length > 0) return pods;
-  throw new NotRunningError(
-    `holdfast is not running in the namespace ${kube.namespace} of the current kubectl context. ` +
-      'Install it (see docs/guides/kubernetes.md), or choose another namespace with --namespace. ' +
-      `If Helm has just installed it, check kubectl -n ${kube.namespace} get holdfast -o wide.`,
-  );
+  const pods = await listPods(kube);
+  if (pods.length === 0) throw notRunning(kube);
+  return pods;
 }
 
 export const primaryIn = async (kube: Kube): Promise<Pod | undefined> =>

@@ -1,16 +1,13 @@
-import { isIPv6 } from 'node:net';
 import { DECLARED_PATH, type DeclaredStatus } from '../../../common/deployment/custom-resource.ts';
 import { PORTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import type { Pod } from '../../../common/kubernetes-client/resources.ts';
 import type { BackupView } from '../../../data/backup/status.ts';
 import type { OperatorView } from '../../../operator/view.ts';
-import { operatorAmong } from '../installation/observe.ts';
+import { fetchFromPod, operatorAmong } from '../installation/observe.ts';
 import { podsOf } from '../objects.ts';
 import { installedShards, namespacesOf, statefulSetIn, type Live } from './live.ts';
 
 /* Polls the status endpoints of an installation's pods. Null stands for no response. */
-
-const RESPONSE_MS = 5000;
 
 export interface ShardHealth {
   readonly namespace: string;
@@ -29,15 +26,8 @@ async function poll<T>(
   workload: 'backup' | 'maintenance',
   path: string,
 ): Promise<T | null> {
-  const address = podsOf(pods, workload)[0]?.status.podIP;
-  if (address === undefined) return null;
-  const url = `http://${isIPv6(address) ? `[${address}]` : address}:${PORTS[workload]}${path}`;
-  try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(RESPONSE_MS) });
-    return (await response.json()) as T;
-  } catch {
-    return null;
-  }
+  const [pod] = podsOf(pods, workload);
+  return pod ? await fetchFromPod<T>(pod, PORTS[workload], path).catch(() => null) : null;
 }
 
 async function pollShard(live: Live, namespace: string): Promise<ShardHealth> {

@@ -1,5 +1,5 @@
 import { KINDS, type Kind } from '../../../common/deployment/custom-resource.ts';
-import { APP, HISTORY_CONFIG_MAP, LABELS } from '../../../common/deployment/kubernetes.ts';
+import { HISTORY_CONFIG_MAP, labelSelector } from '../../../common/deployment/kubernetes.ts';
 import { hasStatus } from '../../../common/kubernetes-client/api.ts';
 import { ignoreMissing, type Kube } from '../../../common/kubernetes-client/client.ts';
 import {
@@ -16,7 +16,7 @@ import type { Collection } from './watch.ts';
 
 const FORBIDDEN = 403;
 
-const OURS = { labelSelector: `${LABELS.name}=${APP}` };
+const OURS = { labelSelector: labelSelector() };
 /** Includes objects without holdfast's label, so that the plan can refuse to overwrite them. */
 const ALL_BUT_HISTORY = { fieldSelector: `metadata.name!=${HISTORY_CONFIG_MAP.name}` };
 

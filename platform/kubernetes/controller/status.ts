@@ -44,10 +44,10 @@ function operatorProblem({ operator }: ShardHealth): string | undefined {
 
 function backupProblem({ backup }: ShardHealth): string | undefined {
   if (backup === null || backup === undefined) return 'the backup pod does not respond';
-  if (backup.reachesMysql === false) return 'the backup pod reaches no MySQL member';
+  if (!backup.reachesMysql) return 'the backup pod reaches no MySQL member';
   if (backup.problem !== null) return backup.problem;
   if (backup.provenAt === null) return 'no full backup has been verified yet';
-  const isInGap = backup.gaps?.some(({ to }) => to === null) === true;
+  const isInGap = backup.gaps.some(({ to }) => to === null);
   return isInGap
     ? 'the latest writes cannot be restored until a full backup is verified'
     : undefined;

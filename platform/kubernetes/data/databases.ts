@@ -7,7 +7,7 @@ import {
   WORKLOADS,
 } from '../../../common/deployment/kubernetes.ts';
 import { shardNamespace } from '../../../common/deployment/shard-names.ts';
-import { NotRunningError, Problem } from '../../../common/errors/problem.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { hasStatus } from '../../../common/kubernetes-client/api.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { streamOptions } from '../../../common/mysql-client/connections/encryption.ts';
@@ -15,7 +15,9 @@ import { LOOPBACK, USERS } from '../../../common/names.ts';
 import type { Databases } from '../../maintenance/databases/adapter.ts';
 import { requestFor, type Declared } from '../../maintenance/databases/declared.ts';
 import { serviceAddress } from '../../maintenance/databases/secret.ts';
+import { ignoreForbidden } from '../access/forbidden.ts';
 import { Forwards } from '../access/forwards.ts';
+import { notRunning } from '../access/in-pods.ts';
 import { memberTls } from '../access/member-tls.ts';
 import { secretValues } from '../objects.ts';
 import { secretStore } from './database-secrets.ts';
@@ -44,12 +46,7 @@ export function kubernetesDatabases(
         installation.find('statefulSets', WORKLOADS.gateway),
       ]);
       const password = secretValues(secret?.data)[USERS.operator];
-      if (password === undefined) {
-        throw new NotRunningError(
-          `holdfast is not running in the namespace ${namespace} of the current kubectl context. ` +
-            'Install it and wait for its operator, or choose another namespace with --namespace.',
-        );
-      }
+      if (password === undefined) throw notRunning(kube);
       const pod = pods[0];
       if (pod === undefined) return undefined;
       const port = await forwards.to(pod, PORTS.mysql).catch((cause: unknown) => {
@@ -85,9 +82,7 @@ export function kubernetesDatabases(
 export async function refuseSuppliedPassword(installation: Kube, user: string): Promise<void> {
   const deployment = await installation
     .find('deployments', WORKLOADS.maintenance)
-    .catch((error: unknown) => {
-      if (!hasStatus(error, 403)) throw error;
-    });
+    .catch(ignoreForbidden);
   const variables = deployment?.spec.template.spec?.containers.flatMap(({ env = [] }) => env);
   const declared = variables?.find(({ name }) => name === 'DATABASES')?.value ?? '[]';
   const { accounts } = requestFor(JSON.parse(declared) as readonly Declared[]);

@@ -1,13 +1,12 @@
 import { NO_TIMEOUT_MS } from '../../../common/async/no-timeout.ts';
-import { PASSWORDS_PATH, PORTS, SECRET, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { EXEC_ROOT_CLIENT, PORTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { CLIENT_OPTIONS, type Cluster } from '../../../data/import/cluster.ts';
 import { Forwards } from '../access/forwards.ts';
 import { primaryIn } from '../access/in-pods.ts';
 import { memberTls } from '../access/member-tls.ts';
 
-const CLIENT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root}) \
-  exec mysql -uroot -S /run/mysqld/mysqld.sock "$@"`;
+const CLIENT = `${EXEC_ROOT_CLIENT} "$@"`;
 
 /** Gives an import access to the installation's primary, through exec and port forwarding. */
 export function kubernetesCluster(kube: Kube): Cluster {

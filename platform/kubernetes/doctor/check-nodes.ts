@@ -8,11 +8,9 @@ import {
   ZONE_LABEL,
 } from '../../../common/deployment/kubernetes.ts';
 import { error, ok, orOk, warning, type Finding } from '../../doctor/finding.ts';
+import { has } from '../objects.ts';
 import { blockingTaint } from '../placement.ts';
 import { listed, nameOf, replicasOf, type Workload } from './objects.ts';
-
-const isReady = ({ status }: V1Node): boolean =>
-  status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True') ?? false;
 
 /**
  * The labels that a pod's node must have. Only the `In` operator is handled, because our manifests
@@ -40,7 +38,7 @@ const zoneOf = ({ metadata }: V1Node): string | undefined => metadata?.labels?.[
 
 /** Why the scheduler excludes a node, apart from its resources; undefined when it does not. */
 function whyExcluded(node: V1Node, pod: V1PodSpec): string | undefined {
-  if (!isReady(node)) return 'not ready';
+  if (!has(node, 'Ready')) return 'not ready';
   if (node.spec?.unschedulable === true) return 'cordoned';
   const taint = blockingTaint(node.spec?.taints, pod);
   if (taint !== undefined) return `with the taint ${taint.key}`;

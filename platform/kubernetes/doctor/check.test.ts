@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { V1Node, V1Pod } from '@kubernetes/client-node';
+import type { V1Node } from '@kubernetes/client-node';
 import { manifestsOf } from '../../../charts-ts/synth.ts';
 import { settingsFrom } from '../../../common/config/settings.ts';
 import { checkPods } from './check-pods.ts';
@@ -187,8 +187,9 @@ test('doctor derives the RBAC permissions needed for an install from the manifes
 test('doctor reports an OOM kill as an error while the container is down, and as a warning once the container is ready again', () => {
   const judged = (ready: boolean) => {
     const lastState = { terminated: { exitCode: 137, reason: 'OOMKilled' } };
-    const pod: V1Pod = {
+    const pod = {
       metadata: { name: 'sentinel-0', labels: { 'app.kubernetes.io/component': 'sentinel' } },
+      spec: { containers: [] },
       status: {
         conditions: [{ type: 'Ready', status: ready ? 'True' : 'False' }],
         containerStatuses: [

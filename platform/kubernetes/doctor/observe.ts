@@ -8,14 +8,14 @@ import type {
 } from '@kubernetes/client-node';
 import { manifestsOf } from '../../../charts-ts/synth.ts';
 import type { Settings } from '../../../common/config/settings.ts';
-import { APP, LABELS } from '../../../common/deployment/kubernetes.ts';
+import { labelSelector } from '../../../common/deployment/kubernetes.ts';
 import { ignoreMissing, Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Resource } from '../../../common/kubernetes-client/resources.ts';
 import { observe, valueOr, type Observed } from '../../doctor/finding.ts';
 import { observeKindHost, type KindHost } from '../../doctor/kind-host.ts';
 import type { TestRead } from '../../doctor/test-reads.ts';
 import type { StatusView } from '../../status/view.ts';
-import { isOver, type Pod } from '../objects.ts';
+import { has, isOver, type Pod } from '../objects.ts';
 import { kubernetesStack } from '../status/running-stack.ts';
 import { failingContainers } from './check-pods.ts';
 import { managementIn, manifestsFor, type Management } from './management.ts';
@@ -80,7 +80,7 @@ export interface ClusterObservation {
   readonly cluster: Observed<Cluster>;
 }
 
-const OURS = `${LABELS.name}=${APP}`;
+const OURS = labelSelector();
 const LOG_LINES = 5;
 const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
@@ -145,9 +145,7 @@ async function domainOf(kube: Kube, nodes: readonly V1Node[]): Promise<string> {
       corefile?.data?.['Corefile'] ?? '',
     ) ?? [];
   if (zone !== undefined) return zone;
-  const node = nodes.find(({ status }) =>
-    status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True'),
-  );
+  const node = nodes.find((one) => has(one, 'Ready'));
   if (node === undefined)
     throw new Error('neither the ConfigMap coredns in kube-system nor a ready node could be read.');
   const { kubeletconfig } = await raw<{

@@ -2,8 +2,8 @@ import { COUNTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { shardNamespace } from '../../../common/deployment/shard-names.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Operation } from '../../maintenance/operation.ts';
+import { listPods } from '../access/in-pods.ts';
 import { has } from '../objects.ts';
-import { listPods } from './observe.ts';
 import {
   annotationOf,
   HELD,

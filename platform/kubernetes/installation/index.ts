@@ -1,20 +1,21 @@
 import { NO_TIMEOUT_MS } from '../../../common/async/no-timeout.ts';
 import {
-  PASSWORDS_PATH,
+  EXEC_ROOT_CLIENT,
   podNames,
   PORTS,
   REDIS_CLI,
   SECRET,
   WORKLOADS,
 } from '../../../common/deployment/kubernetes.ts';
-import { shardNamespace, shardsKnownTo } from '../../../common/deployment/shard-names.ts';
+import { shardNamespace } from '../../../common/deployment/shard-names.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Installation } from '../../maintenance/installation.ts';
-import { BACKUP_CONTAINER, backupArgv, sendToOperator } from '../access/in-pods.ts';
+import { BACKUP_CONTAINER, backupArgv, listPods, sendToOperator } from '../access/in-pods.ts';
+import { shardsIn } from '../shard-count.ts';
 import { passwordClients } from './clients.ts';
 import { inClusterDatabases } from './databases.ts';
-import { listPods, observe, operatorAmong } from './observe.ts';
+import { observe, operatorAmong } from './observe.ts';
 import { KubernetesReleases } from './releases.ts';
 import { kubernetesTiers } from './scale.ts';
 import { KubernetesShards } from './shard-rollout.ts';
@@ -22,8 +23,7 @@ import { loginStore, secretStore } from './stores.ts';
 
 // These client commands take their input, including any password, on standard input, because exec
 // arguments appear in Kubernetes audit logs.
-const AS_ROOT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root}) \
-  exec mysql -uroot -S /run/mysqld/mysqld.sock --raw --skip-column-names --default-character-set=utf8mb4`;
+const AS_ROOT = `${EXEC_ROOT_CLIENT} --raw --skip-column-names --default-character-set=utf8mb4`;
 // A server that started just before new passwords were stored knows only the password in its own
 // configuration file.
 const REDIS = `read -r REDISCLI_AUTH; export REDISCLI_AUTH
@@ -44,10 +44,7 @@ export function kubernetesInstallation(
   const kube = first.in(shardNamespace(first.namespace, shard));
   return {
     observe: () => observe(kube),
-    // Use the highest shard count that any pod is configured with. If manifests with fewer shards
-    // were applied, the old web pods are still running with the higher count.
-    shardCount: async () =>
-      Math.max(1, ...(await listPods(first)).map(({ spec }) => shardsKnownTo(spec))),
+    shardCount: async () => shardsIn(await listPods(first)),
     shard: (other) => kubernetesInstallation(first, other),
     secrets: secretStore(kube),
     migration: loginStore(first),

@@ -1,16 +1,11 @@
 import { isIPv6 } from 'node:net';
-import {
-  APP,
-  LABELS,
-  PORTS,
-  WORKLOADS,
-  type Workload,
-} from '../../../common/deployment/kubernetes.ts';
+import { PORTS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Pod } from '../../../common/kubernetes-client/resources.ts';
 import type { OperatorView } from '../../../operator/view.ts';
 import type { Observation, ObservedProcess } from '../../maintenance/installation.ts';
-import { componentOf, isOver, stateOf } from '../objects.ts';
+import { listPods } from '../access/in-pods.ts';
+import { componentOf, stateOf } from '../objects.ts';
 import { memberStateIn, readMemberState } from '../status/member-state.ts';
 
 const RESPONSE_MS = 5000;
@@ -22,11 +17,17 @@ const RESPONSE_MS = 5000;
 export const isOverdue = ({ metadata: { deletionTimestamp } }: Pod): boolean =>
   deletionTimestamp !== undefined && new Date(deletionTimestamp) < new Date();
 
-/** The pods of one workload or of all, including those that are terminating. */
-export async function listPods(kube: Kube, workload?: Workload): Promise<readonly Pod[]> {
-  const component = workload === undefined ? '' : `,${LABELS.component}=${workload}`;
-  const pods = await kube.list('pods', `${LABELS.name}=${APP}${component}`);
-  return pods.filter((pod) => !isOver(pod));
+/** Fetches JSON from a pod, inside the cluster. @throws Error if the pod does not respond */
+export async function fetchFromPod<T>(
+  { metadata, status }: Pod,
+  port: number,
+  path: string,
+): Promise<T> {
+  const { podIP: address } = status;
+  if (address === undefined) throw new Error(`The pod ${metadata.name} has no address.`);
+  const url = `http://${isIPv6(address) ? `[${address}]` : address}:${port}${path}`;
+  const response = await fetch(url, { signal: AbortSignal.timeout(RESPONSE_MS) });
+  return (await response.json()) as T;
 }
 
 /**
@@ -34,15 +35,11 @@ export async function listPods(kube: Kube, workload?: Workload): Promise<readonl
  * on a lost node never responds.
  */
 export function operatorAmong(pods: readonly Pod[]): Promise<OperatorView | null> {
-  const addresses = pods
-    .filter((pod) => componentOf(pod) === WORKLOADS.operator)
-    .flatMap(({ status }) => status.podIP ?? []);
-  const acting = addresses.map(async (address) => {
-    const url = `http://${isIPv6(address) ? `[${address}]` : address}:${PORTS.operator}/status`;
-    const response = await fetch(url, { signal: AbortSignal.timeout(RESPONSE_MS) });
-    const status = (await response.json()) as OperatorView;
+  const operators = pods.filter((pod) => componentOf(pod) === WORKLOADS.operator);
+  const acting = operators.map(async (pod) => {
+    const status = await fetchFromPod<OperatorView>(pod, PORTS.operator, '/status');
     if (status.acting) return status;
-    throw new Error(`The operator at ${address} is a standby.`);
+    throw new Error(`The operator ${pod.metadata.name} is a standby.`);
   });
   return Promise.any(acting).catch(() => null);
 }

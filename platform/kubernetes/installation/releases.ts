@@ -12,7 +12,7 @@ import {
   type Releases,
   type Upgrade,
 } from '../../maintenance/installation.ts';
-import { listPods } from './observe.ts';
+import { listPods } from '../access/in-pods.ts';
 import { rollOut } from './rollout.ts';
 
 /*

@@ -3,9 +3,10 @@ import { REFRESH_ANNOTATION } from '../../../common/deployment/gateway-settings.
 import type { Workload } from '../../../common/deployment/kubernetes.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
+import { listPods } from '../access/in-pods.ts';
 import { has, isEnding } from '../objects.ts';
 import { DECLARED } from './declared.ts';
-import { isOverdue, listPods } from './observe.ts';
+import { isOverdue } from './observe.ts';
 
 /* Propagates a change to a workload's pods, by a rollout or by refreshing their Secret volumes. */
 

@@ -16,8 +16,8 @@ import {
   settingKey,
 } from '../../../operator/kubernetes/workloads/counts.ts';
 import type { ObservedTier, Replica, Tiers } from '../../maintenance/scale/tiers.ts';
+import { listPods } from '../access/in-pods.ts';
 import { has, isEnding } from '../objects.ts';
-import { listPods } from './observe.ts';
 
 /** How long a pod may be unschedulable before scaling fails. */
 const SCHEDULING_MS = 60_000;

@@ -1,7 +1,7 @@
 import { shardsKnownTo, type WithEnvironment } from '../../../common/deployment/shard-names.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { Meta } from '../../../common/kubernetes-client/resources.ts';
-import { listPods } from './observe.ts';
+import { listPods } from '../access/in-pods.ts';
 
 export interface WebDeployment {
   readonly metadata: Pick<Meta, 'generation'>;

@@ -4,10 +4,10 @@ import {
   shardNamespace,
   shardsKnownTo,
 } from '../../../common/deployment/shard-names.ts';
-import { NotRunningError } from '../../../common/errors/problem.ts';
 import type { History, HistoryQuery } from '../../../common/history/entry.ts';
 import { combine, parseLines, type StoredHistory } from '../../../common/history/stored.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
+import { notInstalled } from '../access/in-pods.ts';
 
 /** Reads the history of one namespace. @returns undefined if it has none */
 export async function storedHistory(kube: Kube): Promise<StoredHistory | undefined> {
@@ -25,11 +25,7 @@ export async function kubernetesHistory(kube: Kube, query: HistoryQuery = {}): P
     kube.find('deployments', WORKLOADS.operator),
     kube.find('deployments', WORKLOADS.maintenance),
   ]);
-  if (first === undefined && operator === undefined)
-    throw new NotRunningError(
-      `holdfast is not installed in the namespace ${kube.namespace} of the current kubectl ` +
-        'context. Choose another namespace with --namespace.',
-    );
+  if (first === undefined && operator === undefined) throw notInstalled(kube);
   const shards = Math.max(
     ...[operator, maintenance].map((one) => shardsKnownTo(one?.spec.template.spec ?? {})),
   );

@@ -1,16 +1,16 @@
 import {
-  APP,
   EDGE_NODE_LABEL,
-  LABELS,
+  labelSelector,
   PORTS,
   SECRET,
   WORKLOADS,
 } from '../../../common/deployment/kubernetes.ts';
-import { NotRunningError, Problem } from '../../../common/errors/problem.ts';
+import { Problem } from '../../../common/errors/problem.ts';
 import { withTimeout } from '../../../common/kubernetes-client/api.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import type { OperatorView } from '../../../operator/view.ts';
 import { Forwards } from '../access/forwards.ts';
+import { notInstalled } from '../access/in-pods.ts';
 import {
   podsOf,
   secretValues,
@@ -38,12 +38,7 @@ export interface Access {
  */
 export async function findStack(kube: Kube, signal: AbortSignal): Promise<Access> {
   const secret = await kube.find('secrets', SECRET.name, { signal });
-  if (secret === undefined) {
-    throw new NotRunningError(
-      `holdfast is not installed in the namespace ${kube.namespace} of the current kubectl ` +
-        'context. Install it, or choose another namespace with --namespace.',
-    );
-  }
+  if (secret === undefined) throw notInstalled(kube);
   const { key, value } = EDGE_NODE_LABEL;
   const nodes = await kube.list('nodes', `${key}=${value}`, { signal });
   const edgeNodes = nodes.map(({ metadata }) => metadata.name).sort();
@@ -101,8 +96,7 @@ export class InstalledStack {
   }
 
   pods(signal: AbortSignal, component?: string): Promise<readonly Pod[]> {
-    const only = component === undefined ? '' : `,${LABELS.component}=${component}`;
-    return this.kube.list('pods', `${LABELS.name}=${APP}${only}`, polling(signal));
+    return this.kube.list('pods', labelSelector(component), polling(signal));
   }
 
   /** The worker nodes, excluding the control plane. */

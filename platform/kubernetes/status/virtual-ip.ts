@@ -1,4 +1,4 @@
-import { APP, LABELS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { labelSelector, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import {
   ADDRESS_ANNOTATION,
   KEEPALIVED,
@@ -35,7 +35,7 @@ const AGENT_MS = 1000;
 const keepalivedIn = (kube: Kube): Kube => kube.in(virtualIpNamespace(kube.namespace));
 
 async function keepalivedPods(kube: Kube, signal?: AbortSignal): Promise<readonly Pod[]> {
-  const selector = `${LABELS.name}=${APP},${LABELS.component}=${KEEPALIVED}`;
+  const selector = labelSelector(KEEPALIVED);
   const pods = await keepalivedIn(kube).list('pods', selector, { signal });
   return pods.filter((pod) => !isOver(pod) && pod.spec.nodeName !== undefined);
 }

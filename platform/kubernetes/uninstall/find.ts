@@ -2,7 +2,13 @@ import { SETTINGS_CONFIG_MAP } from '../../../charts-ts/recorded-settings.ts';
 import { priorityOf } from '../../../charts-ts/scheduling.ts';
 import { DEFAULTS } from '../../../common/config/settings.ts';
 import { CONTROLLER } from '../../../common/deployment/custom-resource.ts';
-import { APP, LABELS, LEASE, MAINTENANCE_LEASE } from '../../../common/deployment/kubernetes.ts';
+import {
+  APP,
+  LABELS,
+  labelSelector,
+  LEASE,
+  MAINTENANCE_LEASE,
+} from '../../../common/deployment/kubernetes.ts';
 import { SHARD_OF_LABEL, shardNamespace } from '../../../common/deployment/shard-names.ts';
 import { KEEPALIVED, virtualIpNamespace } from '../../../common/deployment/virtual-ip-pods.ts';
 import { hasStatus } from '../../../common/kubernetes-client/api.ts';
@@ -17,7 +23,7 @@ import { pathOf, shardsNamedBy, type Found, type Installed, type Kind } from './
  * generating the manifests, because objects of earlier settings may still exist.
  */
 
-const OURS = `${LABELS.name}=${APP}`;
+const OURS = labelSelector();
 const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
 const IN_EVERY_SHARD: readonly Kind[] = [

@@ -1,6 +1,6 @@
 import { TimeoutError, until } from '../../../common/async/wait.ts';
 import { RESOURCE_NAME } from '../../../common/deployment/custom-resource.ts';
-import { APP, LABELS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { labelSelector, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { ApiError, hasStatus } from '../../../common/kubernetes-client/api.ts';
 import { ignoreMissing, type Kube } from '../../../common/kubernetes-client/client.ts';
@@ -78,9 +78,7 @@ export async function carryOut(
   progress: Progress,
 ): Promise<readonly string[]> {
   const pods = async (isAwaited: (pod: Pod) => boolean): Promise<readonly string[]> => {
-    const lists = plan.namespaces.map((name) =>
-      kube.in(name).list('pods', `${LABELS.name}=${APP}`),
-    );
+    const lists = plan.namespaces.map((name) => kube.in(name).list('pods', labelSelector()));
     return (await Promise.all(lists))
       .flat()
       .filter((pod) => pod.metadata.ownerReferences !== undefined && isAwaited(pod))
