@@ -33,5 +33,5 @@ test('only the operator connects to MySQL before it has admitted the pods', () =
     .flatMap(({ spec }) => spec?.template?.spec ?? [])
     .filter(({ initContainers: [first] = [] }) => first === undefined || !waits(first))
     .flatMap(({ containers }) => containers.filter((one) => !waits(one)).map(({ name }) => name));
-  assert.deepEqual([...new Set(early)].toSorted(), ['edge', 'operator', 'redis', 'sentinel']);
+  assert.deepEqual(new Set(early), new Set(['edge', 'operator', 'redis', 'sentinel']));
 });
