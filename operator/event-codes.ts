@@ -81,7 +81,6 @@ export const EVENT_CODES = {
   UNARCHIVED_BINLOGS_PURGED: warning(
     'To free space, binary logs that the backup archive lacks were purged.',
   ),
-  DIAGNOSTICS_UNAVAILABLE: info('The operator lacks a privilege to detect blocked writes.'),
   GATEWAY_LEASE_REVOKED: info(
     'A gateway stopped sending heartbeats. Any sessions that it still had were closed.',
   ),

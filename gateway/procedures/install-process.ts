@@ -28,7 +28,7 @@ try {
   // Install concurrently, so that a shard that is down does not delay the others.
   await Promise.all(
     shards.map(async ({ topology, log }) => {
-      await installProcedures(topology, log);
+      await installProcedures(topology);
       log.info({}, "The gateway's procedures are installed");
     }),
   );

@@ -1,8 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { MemberPool } from '../../common/mysql-client/connections/connections.ts';
-import type { Log } from '../../common/mysql-client/log.ts';
 import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
-import { EPOCH_TABLE, OPERATOR_DATABASE, USERS } from '../../common/names.ts';
+import { EPOCH_TABLE, OPERATOR_DATABASE } from '../../common/names.ts';
 import { CREATE_BARRIER_TABLE } from './barrier.ts';
 import { GRANTS_TO_GATEWAY, ROUTINES } from './index.ts';
 import { CREATE_LEASE_TABLE } from './leases.ts';
@@ -15,37 +13,6 @@ const ER_SP_ALREADY_EXISTS = 1304;
 
 const EXISTING = `SELECT CONCAT(routine_schema, '.', routine_name) AS name
   FROM information_schema.routines WHERE routine_schema = '${OPERATOR_DATABASE}'`;
-
-const MAY_TAG = `SELECT DISTINCT 1 FROM information_schema.user_privileges
-  WHERE grantee = ? AND privilege_type = 'TRANSACTION_GTID_TAG'`;
-
-const mayTag = (pool: MemberPool): Promise<boolean> =>
-  pool.run(MAY_TAG, [`'${USERS.operator}'@'%'`], LIMITS).then(
-    ({ sets }) => sets[0]?.length === 1,
-    () => false,
-  );
-
-/**
- * Waits until the operator's account, the DEFINER of the gateway's procedures, has the privileges
- * for those procedures on all members. Each member grants the privileges at startup, so during a
- * holdfast upgrade they are missing until the member restarts. Without the privileges, the gateway
- * could neither open a session on that member nor move one to it.
- */
-async function waitForUpgrade(topology: Topology, log: Log): Promise<Primary> {
-  const { signal } = new AbortController();
-  let logged = '';
-  for (;;) {
-    const primary = await topology.waitForPrimary(signal);
-    const pools = [primary.pool, ...topology.replicas()];
-    const granted = await Promise.all(pools.map(mayTag));
-    const members = pools.filter((_, index) => !granted[index]).map(({ member }) => member.name);
-    if (members.length === 0) return primary;
-    if (members.join() !== logged)
-      log.info({ members }, 'Waiting until these members have restarted with this release');
-    logged = members.join();
-    await sleep(POLL_MS);
-  }
-}
 
 /**
  * Replaces the placeholder in a routine's CREATE statement with the secret key for authorizing the
@@ -88,9 +55,9 @@ async function isStillPrimary({ writes, epoch }: Primary): Promise<boolean> {
  * @param topology must connect with the operator's account
  * @throws the MySQL driver's error if a statement fails
  */
-export async function installProcedures(topology: Topology, log: Log): Promise<void> {
+export async function installProcedures(topology: Topology): Promise<void> {
   for (;;) {
-    const primary = await waitForUpgrade(topology, log);
+    const primary = await topology.waitForPrimary(new AbortController().signal);
     await createMissing(primary);
     if (await isStillPrimary(primary)) return;
     await sleep(POLL_MS);

@@ -3,7 +3,7 @@ import type { Context } from '../act/context.ts';
 import type { MemberObservation } from '../decide/observation.ts';
 import { lastPrimary, servingPrimary } from '../decide/roles.ts';
 import { pollMember, type Access } from '../mysql/poller.ts';
-import { errnoOf, type AdminSession } from '../mysql/session.ts';
+import type { AdminSession } from '../mysql/session.ts';
 import { freeBytesOf, spaceOf } from '../mysql/status/disk-space.ts';
 import { unknownPosition } from '../volumes/purger.ts';
 import { VolumeReconciler } from '../volumes/reconciler.ts';
@@ -21,7 +21,6 @@ const POLL_MS = 1000;
 const SUSPECT_POLL_MS = 500;
 /** A member that has not responded for this long gets an event, ms. */
 const SILENT_MS = 5000;
-const ER_TABLEACCESS_DENIED = 1142;
 
 /**
  * Whether a cause of blocked writes belongs in the event log. Stalled commits are excluded, because
@@ -50,7 +49,6 @@ export class Diagnostics {
   readonly #sampled = new Map<string, Sampled>();
   readonly #syncs: ReadonlyMap<string, SyncHistory>;
   readonly #volumes: ReadonlyMap<string, VolumeReconciler>;
-  readonly #denied = new Set<string>();
   /** The members whose long silence has been recorded. */
   readonly #silent = new Set<string>();
 
@@ -73,8 +71,8 @@ export class Diagnostics {
       void pollMember(access, member, {
         signal,
         poll: (session) => this.#poll(member.name, session, access),
-        failed: (error) => {
-          this.#failed(member.name, error);
+        failed: () => {
+          this.#failed(member.name);
           this.#volumes.get(member.name)?.probe(access);
         },
         isResting: () =>
@@ -114,17 +112,10 @@ export class Diagnostics {
     return suspects.hasAny ? SUSPECT_POLL_MS : POLL_MS;
   }
 
-  #failed(member: string, error: Error): void {
+  #failed(member: string): void {
     this.#sampled.delete(member);
     this.#recordSyncs(member);
     this.#recordSilence(member);
-    if (errnoOf(error) !== ER_TABLEACCESS_DENIED || this.#denied.has(member)) return;
-    this.#denied.add(member);
-    this.#context.journal.note(
-      'DIAGNOSTICS_UNAVAILABLE',
-      `Blocked writes cannot be detected on ${member} until it is ` +
-        'restarted by this holdfast version, which grants the operator a missing privilege',
-    );
   }
 
   /** Records a member that is frozen, cut off or down for long, which may cause no other event. */

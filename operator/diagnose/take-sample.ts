@@ -1,4 +1,5 @@
 import { DATABASE } from '../../common/names.ts';
+import { jsonObject } from '../mysql/json-object.ts';
 import { errnoOf, type AdminSession, type Row } from '../mysql/session.ts';
 import { VOLUME } from '../mysql/status/disk-space.ts';
 import {
@@ -24,12 +25,8 @@ const ER_CANNOT_CONVERT_STRING = 3854;
  */
 const DISK_ERROR_SECONDS = 15;
 
-const object = (values: Readonly<Record<string, string>>): string =>
-  `JSON_OBJECT(${Object.entries(values)
-    .map(([name, sql]) => `'${name}', ${sql}`)
-    .join(', ')})`;
 const list = (values: Readonly<Record<string, string>>, from: string): string =>
-  `COALESCE((SELECT JSON_ARRAYAGG(${object(values)}) FROM ${from}), JSON_ARRAY())`;
+  `COALESCE((SELECT JSON_ARRAYAGG(${jsonObject(values)}) FROM ${from}), JSON_ARRAY())`;
 const oneOf = (texts: readonly string[]): string => `('${texts.join("', '")}')`;
 
 /**
@@ -44,7 +41,7 @@ const LOCKS = `performance_schema.metadata_locks l
 
 const DELIBERATE_WAITS = ['User sleep', 'User lock', 'Waiting for GTID'];
 
-const OVERVIEW = `SELECT ${object({
+const OVERVIEW = `SELECT ${jsonObject({
   now: 'UNIX_TIMESTAMP(NOW(6))',
   executed: '@@global.gtid_executed',
   maxConnections: '@@global.max_connections',
@@ -56,7 +53,7 @@ const OVERVIEW = `SELECT ${object({
   // holdfast's own programs wait in these states all the time.
   slow: `COUNT(IF(TIME > 0 AND INFO IS NOT NULL AND ID <> CONNECTION_ID()
     AND LEFT(COALESCE(STATE, ''), 16) NOT IN ${oneOf(DELIBERATE_WAITS)}, 1, NULL))`,
-  volume: object(VOLUME),
+  volume: jsonObject(VOLUME),
   strongLocks: `(SELECT COUNT(*) FROM performance_schema.metadata_locks
     WHERE OBJECT_TYPE <> 'USER LEVEL LOCK' AND (LOCK_STATUS = 'PENDING' OR LOCK_TYPE IN
       ${oneOf(WRITE_EXCLUDING)} OR (OBJECT_TYPE = 'GLOBAL' AND LOCK_TYPE = 'SHARED')))`,
@@ -110,7 +107,7 @@ const WAITING_TRANSACTIONS = list(
 );
 
 const activityWith = (locks: string, transactions: string): string =>
-  `SELECT ${object({
+  `SELECT ${jsonObject({
     sessions: list(
       {
         id: 'ID',

@@ -251,7 +251,7 @@ slowTest(
   '`data keep` copies the rows of a MyISAM table to a replica where a re-seed left that table empty',
   LIMIT,
   async () => {
-    // Allow MyISAM, as version 0.2.0 did.
+    // Allow MyISAM.
     for (const member of cluster.members) {
       await asRoot(member, "SET ROLE ALL; SET PERSIST_ONLY disabled_storage_engines = ''");
     }

@@ -1,8 +1,6 @@
 import { sameGtidSet } from '../../../common/gtid/set.ts';
 import type { MemberStatus } from '../../decide/observation.ts';
-import { errnoOf, type Row } from '../session.ts';
-
-const ER_TABLEACCESS_DENIED = 1142;
+import type { Row } from '../session.ts';
 
 /**
  * A query that searches MySQL's error log for a recent message about waiting for disk space. The
@@ -18,15 +16,7 @@ export const syncsWithoutCommits = (before: MemberStatus, now: MemberStatus): bo
   (before.isDiskFull === true || now.disk.syncs > before.disk.syncs) &&
   sameGtidSet(before.executed, now.executed);
 
-/**
- * Checks the error log for a recent wait for disk space. Returns false on a member that an earlier
- * holdfast release started, because the operator lacks the privilege to read the error log there.
- */
+/** Checks the error log for a recent wait for disk space. */
 export async function isDiskFull(run: (sql: string) => Promise<readonly Row[]>): Promise<boolean> {
-  try {
-    return (await run(WAITS_FOR_SPACE)).length > 0;
-  } catch (error) {
-    if (errnoOf(error) === ER_TABLEACCESS_DENIED) return false;
-    throw error;
-  }
+  return (await run(WAITS_FOR_SPACE)).length > 0;
 }

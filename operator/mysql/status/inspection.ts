@@ -76,18 +76,6 @@ export const CATALOG_STATEMENT = `${found('engine', 'TABLE_SCHEMA', 'TABLE_NAME'
   FROM performance_schema.user_variables_by_thread JOIN performance_schema.threads USING (THREAD_ID)
     WHERE VARIABLE_NAME LIKE 'rpl_semi_sync%' AND PROCESSLIST_USER <> '${USERS.replication}'`;
 
-const ER_TABLEACCESS_DENIED = 1142;
-
-/**
- * Runs a query, and returns no rows if access is denied. That happens on a member that an older
- * holdfast release started.
- */
-const ifAllowed = (run: Run, sql: string): Promise<readonly Row[]> =>
-  run(sql).catch((error: unknown) => {
-    if (errnoOf(error) === ER_TABLEACCESS_DENIED) return [];
-    throw error;
-  });
-
 /** The fast part of an inspection, which takes a millisecond or two. */
 export type Variables = Pick<Inspection, 'bypass' | 'wasWritable'>;
 /** The slow part of an inspection, whose cost grows with the number of tables. */
@@ -95,7 +83,7 @@ export type Catalog = Omit<Inspection, keyof Variables | 'serverUuid'>;
 
 /** Reads which variables were set since mysqld started. */
 export async function readVariables(run: Run): Promise<Variables> {
-  const rows = await ifAllowed(run, VARIABLES_STATEMENT);
+  const rows = await run(VARIABLES_STATEMENT);
   const isBypassing = ({ variable }: Row): boolean => BYPASSING.includes(String(variable));
   const [bypass] = rows
     .filter((row) => isBypassing(row) && row['user'] !== USERS.operator)
@@ -109,7 +97,7 @@ export async function readVariables(run: Run): Promise<Variables> {
 
 /** Reads the tables, grants, replicas, channels and persisted variables that need attention. */
 export async function readCatalog(run: Run, before?: Catalog): Promise<Catalog> {
-  const rows = (await ifAllowed(run, CATALOG_STATEMENT)).map((row) => row['found'] as Row);
+  const rows = (await run(CATALOG_STATEMENT)).map((row) => row['found'] as Row);
   const of = (kind: string): readonly Row[] => rows.filter((row) => row['kind'] === kind);
   const qualified = ({ db, name }: Row): string => `${quoted(String(db))}.${quoted(String(name))}`;
   const foreignTables: ForeignTable[] = [];

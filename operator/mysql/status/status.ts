@@ -14,6 +14,7 @@ import { OLD_EPOCH_TABLE } from '../../../common/upgrades/epoch-table.ts';
 import type { EpochPromise, MemberStatus } from '../../decide/observation.ts';
 import { readDurability } from '../durability.ts';
 import { isElsewhere } from '../epoch-row.ts';
+import { jsonObject } from '../json-object.ts';
 import { errnoOf, type Row } from '../session.ts';
 import { DURABLE, unsafeSettings } from '../settings.ts';
 import { withCrashes } from './applier-crashes.ts';
@@ -24,19 +25,13 @@ const STATUS = 'performance_schema.replication_connection_status';
 const CONFIGURATION = 'performance_schema.replication_connection_configuration';
 const APPLIER_STATUS = 'performance_schema.replication_applier_status';
 
-/** Builds a JSON_OBJECT() call from a map of keys to SQL expressions. */
-const object = (values: Readonly<Record<string, string>>): string =>
-  `JSON_OBJECT(${Object.entries(values)
-    .map(([name, sql]) => `'${name}', ${sql}`)
-    .join(', ')})`;
-
 /**
  * SQL for a timestamp's age in microseconds, by the member's own clock; NULL if it was never set.
  */
 const age = (column: string): string =>
   `IF(${column} > '2000-01-01', TIMESTAMPDIFF(MICROSECOND, ${column}, NOW(6)), NULL)`;
 
-const RECEIVER = `(SELECT ${object({
+const RECEIVER = `(SELECT ${jsonObject({
   state: 's.SERVICE_STATE',
   host: 'c.HOST',
   port: 'c.PORT',
@@ -58,7 +53,7 @@ const RECEIVER = `(SELECT ${object({
 const applierError = (table: string): string => `(SELECT MAX(LAST_ERROR_MESSAGE) FROM ${table}
   WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER > 0)`;
 
-const APPLIER = `(SELECT ${object({
+const APPLIER = `(SELECT ${jsonObject({
   running: 'SERVICE_STATE',
   error: `COALESCE(${applierError(`${APPLIER_STATUS}_by_worker`)},
     ${applierError(`${APPLIER_STATUS}_by_coordinator`)}, '')`,
@@ -66,7 +61,7 @@ const APPLIER = `(SELECT ${object({
     FROM ${APPLIER_STATUS}_by_worker WHERE CHANNEL_NAME = '')`,
 })} FROM ${APPLIER_STATUS} WHERE CHANNEL_NAME = '')`;
 
-const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER', mark: 'SSL_CA_PATH', guarantor: 'SSL_CRL_PATH', starts: 'SSL_CIPHER' })}
+const PROMISE = `(SELECT ${jsonObject({ host: 'HOST', user: 'USER', mark: 'SSL_CA_PATH', guarantor: 'SSL_CRL_PATH', starts: 'SSL_CIPHER' })}
   FROM ${CONFIGURATION} WHERE CHANNEL_NAME = '${EPOCH_CHANNEL}')`;
 
 /**
@@ -75,7 +70,7 @@ const PROMISE = `(SELECT ${object({ host: 'HOST', user: 'USER', mark: 'SSL_CA_PA
  * primary. It uses the Performance Schema, because INFORMATION_SCHEMA.PROCESSLIST needs a temporary
  * table and so fails on a full disk.
  */
-const SESSIONS = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
+const SESSIONS = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${jsonObject({
   waiting: `COUNT(IF(COMMAND IN ('Query', 'Execute') AND STATE IN (
     'Waiting for semi-sync ACK from replica', 'waiting for handler commit'), 1, NULL))`,
   unacknowledged: "COUNT(IF(STATE = 'Waiting for semi-sync ACK from replica', 1, NULL))",
@@ -89,14 +84,14 @@ const SESSIONS = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
  * SQL for a primary's disk activity. COUNT_MISC is used as the number of syncs, because most
  * operations that it counts are syncs.
  */
-const DISK = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${object({
+const DISK = `IF(@@global.rpl_semi_sync_source_enabled, (SELECT ${jsonObject({
   binlogBytes: "SUM(IF(EVENT_NAME = 'wait/io/file/sql/binlog', SUM_NUMBER_OF_BYTES_WRITE, 0))",
   syncs: `SUM(IF(EVENT_NAME IN ('wait/io/file/innodb/innodb_data_file',
     'wait/io/file/innodb/innodb_log_file'), COUNT_MISC, 0))`,
 })} FROM performance_schema.file_summary_by_event_name), NULL)`;
 
 const rowIn = (table: string): string =>
-  `(SELECT ${object({
+  `(SELECT ${jsonObject({
     epoch: 'epoch',
     member: 'member',
     serverUuid: 'server_uuid',
@@ -104,7 +99,7 @@ const rowIn = (table: string): string =>
 
 /** Two GTID sets are outside the JSON, because with many tags its encoding takes most of a poll. */
 const statement = (row: string): string =>
-  `SELECT @@global.gtid_executed AS executed, @@global.gtid_purged AS purged, ${object({
+  `SELECT @@global.gtid_executed AS executed, @@global.gtid_purged AS purged, ${jsonObject({
     serverUuid: '@@global.server_uuid',
     version: '@@global.version',
     readOnly: '@@global.read_only',
@@ -120,7 +115,7 @@ const statement = (row: string): string =>
     promise: PROMISE,
     row,
     filters: FILTERS,
-    durable: object(Object.fromEntries(DURABLE.map((name) => [name, `@@global.${name}`]))),
+    durable: jsonObject(Object.fromEntries(DURABLE.map((name) => [name, `@@global.${name}`]))),
   } satisfies Record<Exclude<keyof RawStatus, 'executed' | 'purged'>, string>)} AS status`;
 
 /** A member's whole status in one row and one round trip. */

@@ -41,8 +41,6 @@ try {
   if (count > 0) process.stdout.write(`Loaded ${count} time zones on ${pool.member.name}.\n`);
   process.exit(0);
 } catch (error) {
-  // This failure is expected during a holdfast upgrade: the schema migration account cannot write
-  // the time zone tables until the primary has been upgraded.
   process.stderr.write(`Loading the time zones failed, and will be retried: ${String(error)}\n`);
   process.exit(1);
 }
