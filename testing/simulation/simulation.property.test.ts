@@ -38,14 +38,8 @@ test(
  */
 const REPAIRED_AT_ONCE: readonly Fault[] = [
   fault({ at: 4965, kind: 'freeze', target: 0, forMs: 2172 }),
-  fault({
-    at: 3000,
-    on: before('INSERT INTO'),
-    kind: 'isolate-from-members',
-    target: 'there',
-    forMs: 112,
-  }),
-  fault({ at: 3000, on: after('INSERT INTO'), kind: 'power', target: 'there', forMs: 4180 }),
+  before('INSERT INTO', { at: 3000, kind: 'isolate-from-members', forMs: 112 }),
+  after('INSERT INTO', { at: 3000, kind: 'power', forMs: 4180 }),
   fault({ at: 7313, kind: 'lose-disk', target: 2, forMs: 59 }),
 ];
 

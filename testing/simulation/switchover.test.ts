@@ -58,13 +58,7 @@ test('a switchover succeeds if it is requested while the primary is briefly not 
 
 test('a switchover reports a timeout if both replicas die after the old primary has stopped accepting writes', async () => {
   const kills = ([1, 2] as const).map((member) =>
-    fault({
-      at: REQUEST_AT,
-      on: after('offline_mode = ON'),
-      kind: 'kill',
-      target: member,
-      forMs: 100_000,
-    }),
+    after('offline_mode = ON', { at: REQUEST_AT, kind: 'kill', target: member, forMs: 100_000 }),
   );
   assert.deepEqual(await switchover(undefined, ...kills), {
     response: 'SWITCHOVER_TIMEOUT',

@@ -103,16 +103,9 @@ const RULES: readonly Scenario[] = [
     [
       ...ONLY_R1,
       fault({ at: 6000, kind: 'proxy-kill', target: 1, forMs: 3000 }),
-      fault({
+      before('STOP REPLICA IO_THREAD', { at: 6000, kind: 'disk-full', target: 1, forMs: 3000 }),
+      before('STOP REPLICA IO_THREAD', {
         at: 6000,
-        on: before('STOP REPLICA IO_THREAD'),
-        kind: 'disk-full',
-        target: 1,
-        forMs: 3000,
-      }),
-      fault({
-        at: 6000,
-        on: before('STOP REPLICA IO_THREAD'),
         kind: 'operator-pause',
         target: 1,
         forMs: 1500,
@@ -126,16 +119,9 @@ const RULES: readonly Scenario[] = [
       fault({ at: 3000, kind: 'proxy-kill', target: 1, forMs: 3000 }),
       fault({ at: 3500, kind: 'isolate-from-members', target: 2, forMs: 6000 }),
       fault({ at: 4000, kind: 'lag', target: 1, forMs: 5000 }),
-      fault({
+      before('STOP REPLICA IO_THREAD', { at: 6000, kind: 'disk-full', target: 1, forMs: 3000 }),
+      before('STOP REPLICA IO_THREAD', {
         at: 6000,
-        on: before('STOP REPLICA IO_THREAD'),
-        kind: 'disk-full',
-        target: 1,
-        forMs: 3000,
-      }),
-      fault({
-        at: 6000,
-        on: before('STOP REPLICA IO_THREAD'),
         kind: 'operator-pause',
         target: 1,
         forMs: 1500,
@@ -213,8 +199,8 @@ export const GROUP_SYNC: readonly Scenario[] = [
     [
       fault({ at: 4000, kind: 'isolate-from-members', target: 2, forMs: 1000 }),
       fault({ at: 4900, kind: 'power', target: 0, forMs: 9000 }),
-      fault({ at: 5000, on: before('INSERT INTO'), kind: 'sync-fails', target: 2, forMs: 3000 }),
-      fault({ at: 5000, on: before('INSERT INTO'), kind: 'proxy-slow', target: 2, forMs: 3000 }),
+      before('INSERT INTO', { at: 5000, kind: 'sync-fails', target: 2, forMs: 3000 }),
+      before('INSERT INTO', { at: 5000, kind: 'proxy-slow', target: 2, forMs: 3000 }),
       fault({ at: 6400, kind: 'lose-disk', target: 2, forMs: 500 }),
     ],
     { seed: 9, ends: 'healed or refused' },
@@ -224,13 +210,7 @@ export const GROUP_SYNC: readonly Scenario[] = [
     'The operator dies while it connects R1 directly. Later R2 dies, and R1 is needed.',
     [
       fault({ at: 5000, kind: 'proxy-kill', target: 1, forMs: 20_000 }),
-      fault({
-        at: 5000,
-        on: after('sync_relay_log = 1'),
-        kind: 'operator-kill',
-        target: 1,
-        forMs: 500,
-      }),
+      after('sync_relay_log = 1', { at: 5000, kind: 'operator-kill', target: 1, forMs: 500 }),
       fault({ at: 10_000, kind: 'kill', target: 2, forMs: 12_000 }),
     ],
     { gapMs: 1000 },

@@ -22,7 +22,7 @@ export const LONG_WRITER_SCENARIOS: readonly Scenario[] = [
     [
       WRITER,
       FORCED,
-      fault({ at: 12_000, on: before('STOP REPLICA'), kind: 'kill', target: 2, forMs: 14_000 }),
+      before('STOP REPLICA', { at: 12_000, kind: 'kill', target: 2, forMs: 14_000 }),
     ],
   ),
 ];

@@ -13,7 +13,7 @@ const TAKEOVERS: readonly Scenario[] = [
     scenario(
       `clone-outlives-${kind}`,
       'The other operator takes over during the CLONE of R2, and lets it finish.',
-      [...NEEDS_CLONE, fault({ at: 5000, on: after('CLONE'), kind, target: 2, forMs: 9000 })],
+      [...NEEDS_CLONE, after('CLONE', { at: 5000, kind, target: 2, forMs: 9000 })],
       ONE_CLONE,
     ),
   ),
@@ -22,13 +22,7 @@ const TAKEOVERS: readonly Scenario[] = [
     'An operator freezes just before its CLONE, and resumes after the other has taken over.',
     [
       ...NEEDS_CLONE,
-      fault({
-        at: 5000,
-        on: after('clone_valid_donor_list'),
-        kind: 'operator-pause',
-        target: 2,
-        forMs: 9000,
-      }),
+      after('clone_valid_donor_list', { at: 5000, kind: 'operator-pause', target: 2, forMs: 9000 }),
     ],
     { operators: 2, lease: true },
   ),
@@ -73,10 +67,7 @@ const DEADLOCKS: readonly Scenario[] = [
       scenario(
         `deadlocked-${kind}-${index + 1}`,
         `R1 and R2 are deadlocked, and ${kind === 'kill' ? 'P' : 'the operator'} dies after ${statement}.`,
-        [
-          ...BOTH_DEADLOCKED,
-          fault({ at: 5000, on: after(statement), kind, target: 0, forMs: 3000 }),
-        ],
+        [...BOTH_DEADLOCKED, after(statement, { at: 5000, kind, target: 0, forMs: 3000 })],
       ),
     ),
   ),
@@ -124,7 +115,7 @@ const CRASHES: readonly Scenario[] = [
       scenario(
         `crashing-${kind}-${index + 1}`,
         `R1 and R2 keep crashing, and ${kind === 'kill' ? 'P' : 'the operator'} dies after ${statement}.`,
-        [...BOTH_CRASHING, fault({ at: 5000, on: after(statement), kind, target: 0, forMs: 3000 })],
+        [...BOTH_CRASHING, after(statement, { at: 5000, kind, target: 0, forMs: 3000 })],
       ),
     ),
   ),
@@ -147,13 +138,7 @@ const CRASHES: readonly Scenario[] = [
       fault({ at: 4000, kind: 'kill', target: 2, forMs: 10_000 }),
       fault({ at: 6000, kind: 'kill', target: 1, forMs: 1 }),
       ...[1, 2].map((nth) =>
-        fault({
-          at: 6000,
-          on: { ...after('START REPLICA SQL_THREAD'), nth },
-          kind: 'kill',
-          target: 1,
-          forMs: 1,
-        }),
+        after('START REPLICA SQL_THREAD', { at: 6000, kind: 'kill', target: 1, forMs: 1 }, nth),
       ),
       fault({ at: 13_000, kind: 'lose-disk', target: 0, forMs: 1000 }),
     ],

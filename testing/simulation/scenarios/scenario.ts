@@ -13,17 +13,26 @@ export interface Scenario {
   readonly ends?: 'refused' | 'healed or refused';
 }
 
-/** Builds a fault. Its operator defaults to the one that triggers it, or else to the first. */
+/** Builds a fault that begins at a fixed time. Its operator defaults to the first. */
 export const fault = (
-  given: Omit<Fault, 'operator'> & Partial<Pick<Fault, 'operator'>>,
-): Fault => ({
-  operator: given.on === undefined ? 0 : 'there',
-  ...given,
-});
+  given: Omit<Fault, 'on' | 'operator'> & Partial<Pick<Fault, 'operator'>>,
+): Fault => ({ operator: 0, ...given });
 
-/** Triggers a fault just before the first statement of an operator that contains this text. */
-export const before = (statement: string): Trigger => ({ statement, nth: 1, when: 'before' });
-export const after = (statement: string): Trigger => ({ statement, nth: 1, when: 'after' });
+/** By default, a triggered fault hits the member that runs the statement, or the operator that sent it. */
+type Triggered = Pick<Fault, 'at' | 'kind' | 'forMs'> & Partial<Pick<Fault, 'target' | 'operator'>>;
+
+const triggered =
+  (when: Trigger['when']) =>
+  (statement: string, given: Triggered, nth = 1): Fault => ({
+    on: { statement, nth, when },
+    target: 'there',
+    operator: 'there',
+    ...given,
+  });
+
+/** Builds a fault that an operator's nth statement with this text triggers, from the time `at` on. */
+export const before = triggered('before');
+export const after = triggered('after');
 
 /** Builds a schedule that defaults to one operator and about ten writes per second. */
 export function scheduleOf(faults: readonly Fault[], rest: Partial<Schedule> = {}): Schedule {

@@ -52,13 +52,7 @@ const PRIMARY_DIES: readonly Scenario[] = [
       fault({ at: 5000, kind: 'isolate-from-members', target: 0, forMs: 3000 }),
       fault({ at: 5300, kind: 'kill', target: 0, forMs: 300 }),
       fault({ at: 5300, kind: 'kill', target: 1, forMs: 2500 }),
-      fault({
-        at: 5400,
-        on: after('read_only = OFF, GLOBAL offline'),
-        kind: 'kill',
-        target: 'there',
-        forMs: 6000,
-      }),
+      after('read_only = OFF, GLOBAL offline', { at: 5400, kind: 'kill', forMs: 6000 }),
     ],
   ),
   scenario(
@@ -68,9 +62,8 @@ const PRIMARY_DIES: readonly Scenario[] = [
     [
       fault({ at: 5000, kind: 'isolate-from-members', target: 0, forMs: 3000 }),
       fault({ at: 5300, kind: 'kill', target: 0, forMs: 5000 }),
-      fault({
+      after('read_only = OFF, GLOBAL offline', {
         at: 5300,
-        on: after('read_only = OFF, GLOBAL offline'),
         kind: 'slow-network',
         target: 0,
         forMs: 1,
@@ -139,9 +132,8 @@ const RELAY_LOGS: readonly Scenario[] = [
       fault({ at: 4000, kind: 'lag', target: 1, forMs: 6000 }),
       fault({ at: 4000, kind: 'lag', target: 2, forMs: 6000 }),
       fault({ at: 6000, kind: 'blackout', target: 0, forMs: 8000 }),
-      fault({
+      before('STOP REPLICA IO_THREAD', {
         at: 6000,
-        on: before('STOP REPLICA IO_THREAD'),
         kind: 'isolate-from-operators',
         target: 0,
         forMs: 1500,
@@ -161,14 +153,8 @@ const HALF_DONE: readonly Scenario[] = [
       'returns with the highest epoch.',
     [
       fault({ at: 5000, kind: 'freeze', target: 0, forMs: 4000 }),
-      fault({
-        at: 5000,
-        on: before('INSERT INTO'),
-        kind: 'isolate-from-members',
-        target: 'there',
-        forMs: 9000,
-      }),
-      fault({ at: 5000, on: after('INSERT INTO'), kind: 'power', target: 'there', forMs: 9000 }),
+      before('INSERT INTO', { at: 5000, kind: 'isolate-from-members', forMs: 9000 }),
+      after('INSERT INTO', { at: 5000, kind: 'power', forMs: 9000 }),
     ],
   ),
   scenario(
@@ -186,13 +172,7 @@ const HALF_DONE: readonly Scenario[] = [
     'The operator dies between the fence and the promise; another rolls it forward.',
     [
       fault({ at: 5000, kind: 'kill', target: 0, forMs: 6000 }),
-      fault({
-        at: 5000,
-        on: before("FOR CHANNEL 'epoch'"),
-        kind: 'operator-kill',
-        target: 'there',
-        forMs: 9000,
-      }),
+      before("FOR CHANNEL 'epoch'", { at: 5000, kind: 'operator-kill', forMs: 9000 }),
     ],
     { operators: 2 },
   ),
@@ -201,20 +181,8 @@ const HALF_DONE: readonly Scenario[] = [
     'The operator dies while its epoch row waits for an acknowledgment.',
     [
       fault({ at: 5000, kind: 'kill', target: 0, forMs: 6000 }),
-      fault({
-        at: 5000,
-        on: before('INSERT INTO'),
-        kind: 'isolate-from-members',
-        target: 'there',
-        forMs: 2500,
-      }),
-      fault({
-        at: 5000,
-        on: after('INSERT INTO'),
-        kind: 'operator-kill',
-        target: 'there',
-        forMs: 9000,
-      }),
+      before('INSERT INTO', { at: 5000, kind: 'isolate-from-members', forMs: 2500 }),
+      after('INSERT INTO', { at: 5000, kind: 'operator-kill', forMs: 9000 }),
     ],
     { operators: 2 },
   ),
@@ -223,13 +191,7 @@ const HALF_DONE: readonly Scenario[] = [
     'An operator pauses in a failover; another takes over; the first wakes and goes on.',
     [
       fault({ at: 5000, kind: 'kill', target: 0, forMs: 6000 }),
-      fault({
-        at: 5000,
-        on: before('INSERT INTO'),
-        kind: 'operator-pause',
-        target: 'there',
-        forMs: 14_000,
-      }),
+      before('INSERT INTO', { at: 5000, kind: 'operator-pause', forMs: 14_000 }),
     ],
     { operators: 2, lease: true, gapMs: 12_000 },
   ),
@@ -264,13 +226,7 @@ const DEMOTED: readonly Scenario[] = [
     'R2 is being re-seeded; P is suspected falsely; R1 is its only acknowledger.',
     [
       fault({ at: 5000, kind: 'lose-disk', target: 2, forMs: 300 }),
-      fault({
-        at: 5000,
-        on: after('CLONE'),
-        kind: 'isolate-from-operators',
-        target: 0,
-        forMs: 4000,
-      }),
+      after('CLONE', { at: 5000, kind: 'isolate-from-operators', target: 0, forMs: 4000 }),
     ],
   ),
   scenario(
@@ -298,23 +254,16 @@ const WIPED: readonly Scenario[] = [
       'disk and its first CLONE was interrupted. It must not be cloned from R1.',
     [
       fault({ at: 5000, kind: 'kill', target: 0, forMs: 300 }),
-      fault({
-        at: 5000,
-        on: before('INSERT INTO'),
-        kind: 'isolate-from-members',
-        target: 'there',
-        forMs: 2500,
-      }),
-      fault({ at: 5000, on: after('INSERT INTO'), kind: 'power', target: 'there', forMs: 8500 }),
-      fault({
+      before('INSERT INTO', { at: 5000, kind: 'isolate-from-members', forMs: 2500 }),
+      after('INSERT INTO', { at: 5000, kind: 'power', forMs: 8500 }),
+      after('read_only = OFF, GLOBAL offline', {
         at: 5400,
-        on: after('read_only = OFF, GLOBAL offline'),
         kind: 'lose-disk',
         target: 'replica',
         forMs: 5600,
       }),
       fault({ at: 15_500, kind: 'purge', target: 0, forMs: 1 }),
-      fault({ at: 9000, on: before('CLONE'), kind: 'kill', target: 'there', forMs: 100 }),
+      before('CLONE', { at: 9000, kind: 'kill', forMs: 100 }),
     ],
     { load: { writers: 2, pauseMs: 400 } },
   ),
@@ -325,9 +274,8 @@ const WIPED: readonly Scenario[] = [
     [
       fault({ at: 5000, kind: 'isolate-from-members', target: 0, forMs: 2500 }),
       fault({ at: 5300, kind: 'kill', target: 0, forMs: 2600 }),
-      fault({
+      after('read_only = OFF, GLOBAL offline', {
         at: 5300,
-        on: after('read_only = OFF, GLOBAL offline'),
         kind: 'lose-disk',
         target: 1,
         forMs: 4000,
@@ -339,20 +287,8 @@ const WIPED: readonly Scenario[] = [
     'Both appliers fail, one of them right after a re-seed. Both replicas must keep acknowledging.',
     [
       fault({ at: 3600, kind: 'applier-breaks', target: 1, forMs: 1 }),
-      fault({
-        at: 4000,
-        on: before('SOURCE_HOST = ?'),
-        kind: 'applier-breaks',
-        target: 'there',
-        forMs: 1,
-      }),
-      fault({
-        at: 4000,
-        on: before('SOURCE_HOST = ?'),
-        kind: 'applier-breaks',
-        target: 2,
-        forMs: 1,
-      }),
+      before('SOURCE_HOST = ?', { at: 4000, kind: 'applier-breaks', forMs: 1 }),
+      before('SOURCE_HOST = ?', { at: 4000, kind: 'applier-breaks', target: 2, forMs: 1 }),
     ],
   ),
   scenario(
@@ -361,21 +297,9 @@ const WIPED: readonly Scenario[] = [
       "disk. Both receive all of P's transactions, but neither can apply them.",
     [
       fault({ at: 3000, kind: 'applier-breaks', target: 1, forMs: 1 }),
-      fault({
-        at: 3000,
-        on: before('SOURCE_HOST = ?'),
-        kind: 'applier-breaks',
-        target: 'there',
-        forMs: 1,
-      }),
-      fault({
-        at: 3000,
-        on: before('SOURCE_HOST = ?'),
-        kind: 'applier-breaks',
-        target: 2,
-        forMs: 1,
-      }),
-      fault({ at: 5000, on: after('START REPLICA'), kind: 'lose-disk', target: 2, forMs: 113 }),
+      before('SOURCE_HOST = ?', { at: 3000, kind: 'applier-breaks', forMs: 1 }),
+      before('SOURCE_HOST = ?', { at: 3000, kind: 'applier-breaks', target: 2, forMs: 1 }),
+      after('START REPLICA', { at: 5000, kind: 'lose-disk', target: 2, forMs: 113 }),
     ],
     { load: { writers: 1, pauseMs: 1140 } },
   ),
@@ -404,13 +328,7 @@ const WIPED: readonly Scenario[] = [
     [
       fault({ at: 5000, kind: 'isolate-from-members', target: 1, forMs: 4000 }),
       fault({ at: 7000, kind: 'lose-disk', target: 2, forMs: 300 }),
-      fault({
-        at: 7000,
-        on: after("FOR CHANNEL 'epoch'"),
-        kind: 'power',
-        target: 0,
-        forMs: 12_000,
-      }),
+      after("FOR CHANNEL 'epoch'", { at: 7000, kind: 'power', target: 0, forMs: 12_000 }),
     ],
   ),
   scenario(
@@ -419,20 +337,14 @@ const WIPED: readonly Scenario[] = [
       'lose their disks. R1 must not automatically continue with its older data.',
     [
       fault({ at: 3000, kind: 'freeze', target: 'primary', forMs: 951 }),
-      fault({
-        at: 3000,
-        on: before('read_only = OFF, GLOBAL offline'),
-        kind: 'freeze',
-        target: 'there',
-        forMs: 1544,
-      }),
+      before('read_only = OFF, GLOBAL offline', { at: 3000, kind: 'freeze', forMs: 1544 }),
       fault({ at: 5000, kind: 'lose-replicas', target: 2, forMs: 155 }),
     ],
     { load: { writers: 1, pauseMs: 1044 }, ends: 'healed or refused' },
   ),
   scenario('lost-while-cloned', 'The machine of a member loses power in the middle of its CLONE.', [
     fault({ at: 5000, kind: 'lose-disk', target: 2, forMs: 300 }),
-    fault({ at: 5000, on: after('CLONE'), kind: 'power', target: 'there', forMs: 3000 }),
+    after('CLONE', { at: 5000, kind: 'power', forMs: 3000 }),
   ]),
   scenario(
     'donor-killed',
@@ -441,8 +353,8 @@ const WIPED: readonly Scenario[] = [
     [
       fault({ at: 3900, kind: 'kill', target: 2, forMs: 3300 }),
       fault({ at: 6000, kind: 'purge', target: 0, forMs: 1 }),
-      fault({ at: 6000, on: after('CLONE'), kind: 'kill', target: 0, forMs: 100 }),
-      fault({ at: 6000, on: after('CLONE'), kind: 'kill', target: 1, forMs: 100 }),
+      after('CLONE', { at: 6000, kind: 'kill', target: 0, forMs: 100 }),
+      after('CLONE', { at: 6000, kind: 'kill', target: 1, forMs: 100 }),
     ],
   ),
   scenario(
@@ -459,13 +371,13 @@ const WIPED: readonly Scenario[] = [
   ),
   scenario('fourth-voice', 'A wiped member acknowledges writes before it counts toward a quorum.', [
     fault({ at: 5000, kind: 'lose-disk', target: 2, forMs: 300 }),
-    fault({ at: 5000, on: after('SOURCE_HOST = ?'), kind: 'kill', target: 1, forMs: 6000 }),
+    after('SOURCE_HOST = ?', { at: 5000, kind: 'kill', target: 1, forMs: 6000 }),
     fault({ at: 7500, kind: 'kill', target: 0, forMs: 5000 }),
   ]),
   scenario('purged-needed', 'R2 lacks transactions that all binary logs have purged, and P dies.', [
     fault({ at: 4000, kind: 'kill', target: 2, forMs: 3000 }),
     fault({ at: 6000, kind: 'purge', target: 0, forMs: 1 }),
-    fault({ at: 6500, on: after('CLONE'), kind: 'kill', target: 0, forMs: 4000 }),
+    after('CLONE', { at: 6500, kind: 'kill', target: 0, forMs: 4000 }),
   ]),
   scenario('wiped-twice', 'A wiped member is promoted later, which risks reusing its old GTIDs.', [
     fault({ at: 5000, kind: 'lose-disk', target: 0, forMs: 300 }),
@@ -496,7 +408,7 @@ const ONE_COPY_LEFT: readonly Scenario[] = [
     'R1 and R2 lose their disks. P is killed during the CLONE, and returns with its data.',
     [
       fault({ at: 5000, kind: 'lose-replicas', target: 0, forMs: 300 }),
-      fault({ at: 5000, on: after('CLONE'), kind: 'kill', target: 0, forMs: 1000 }),
+      after('CLONE', { at: 5000, kind: 'kill', target: 0, forMs: 1000 }),
     ],
   ),
   scenario(
@@ -526,9 +438,8 @@ const ONE_COPY_LEFT: readonly Scenario[] = [
       'client has written.',
     [
       fault({ at: 6000, kind: 'mute', target: 'primary', forMs: 1100 }),
-      fault({
+      before('read_only = OFF, GLOBAL offline', {
         at: 6000,
-        on: before('read_only = OFF, GLOBAL offline'),
         kind: 'lose-replicas',
         target: 'primary',
         forMs: 120,
@@ -545,14 +456,8 @@ const BROKEN: readonly Scenario[] = [
       'if R2 still received, it would acknowledge commits that R1 lacks.',
     [
       fault({ at: 4400, kind: 'applier-breaks', target: 2, forMs: 1 }),
-      fault({ at: 3000, on: before("'wiped'"), kind: 'disk-hangs', target: 1, forMs: 1500 }),
-      fault({
-        at: 3000,
-        on: before("'wiped'"),
-        kind: 'operator-pause',
-        target: 'there',
-        forMs: 400,
-      }),
+      before("'wiped'", { at: 3000, kind: 'disk-hangs', target: 1, forMs: 1500 }),
+      before("'wiped'", { at: 3000, kind: 'operator-pause', forMs: 400 }),
     ],
     { load: { writers: 2, pauseMs: 82 } },
   ),
@@ -572,20 +477,8 @@ const BROKEN: readonly Scenario[] = [
       'received. Fencing keeps its relay log, and R2 acknowledges the epoch row when P returns.',
     [
       fault({ at: 3456, kind: 'applier-breaks', target: 1, forMs: 1 }),
-      fault({
-        at: 3000,
-        on: before('SOURCE_HOST = ?'),
-        kind: 'applier-breaks',
-        target: 'there',
-        forMs: 1,
-      }),
-      fault({
-        at: 3000,
-        on: before('SOURCE_HOST = ?'),
-        kind: 'applier-breaks',
-        target: 2,
-        forMs: 1,
-      }),
+      before('SOURCE_HOST = ?', { at: 3000, kind: 'applier-breaks', forMs: 1 }),
+      before('SOURCE_HOST = ?', { at: 3000, kind: 'applier-breaks', target: 2, forMs: 1 }),
       fault({ at: 8000, kind: 'kill', target: 0, forMs: 104 }),
     ],
   ),
@@ -598,37 +491,19 @@ const BROKEN: readonly Scenario[] = [
  */
 const hiddenRow = (frozenMs: number, awayMs: number): readonly Fault[] => [
   fault({ at: 4900, kind: 'freeze', target: 0, forMs: frozenMs }),
-  fault({
-    at: 4000,
-    on: before('INSERT INTO'),
-    kind: 'isolate-from-members',
-    target: 'there',
-    forMs: 125,
-  }),
-  fault({ at: 4000, on: after('INSERT INTO'), kind: 'power', target: 'there', forMs: awayMs }),
+  before('INSERT INTO', { at: 4000, kind: 'isolate-from-members', forMs: 125 }),
+  after('INSERT INTO', { at: 4000, kind: 'power', forMs: awayMs }),
 ];
 
 const CHAIN: readonly Fault[] = [
   fault({ at: 4777, kind: 'freeze', target: 0, forMs: 1279 }),
-  fault({
-    at: 3000,
-    on: before('INSERT INTO'),
-    kind: 'isolate-from-members',
-    target: 'there',
-    forMs: 160,
-  }),
-  fault({ at: 3000, on: after('INSERT INTO'), kind: 'power', target: 'there', forMs: 1190 }),
-  fault({
-    at: 10_000,
-    on: before('START REPLICA'),
-    kind: 'isolate',
-    target: 'primary',
-    forMs: 3018,
-  }),
+  before('INSERT INTO', { at: 3000, kind: 'isolate-from-members', forMs: 160 }),
+  after('INSERT INTO', { at: 3000, kind: 'power', forMs: 1190 }),
+  before('START REPLICA', { at: 10_000, kind: 'isolate', target: 'primary', forMs: 3018 }),
 ];
 /** Kills R1 as soon as it accepts writes after `CHAIN`. */
 const killOnceOpen = (forMs: number): Fault =>
-  fault({ at: 12_000, on: after('offline_mode = OFF'), kind: 'kill', target: 1, forMs });
+  after('offline_mode = OFF', { at: 12_000, kind: 'kill', target: 1, forMs });
 /**
  * The seed and load with which the faults in `CHAIN` spread errant transactions from one member to
  * another. Few seeds have that effect. With this one, the scenarios catch the mutants
@@ -670,13 +545,7 @@ const FOLLOWERS: readonly Scenario[] = [
       'fenced and elected without R1, so it must be closed before R2 follows it.',
     [
       ...hiddenRow(2519, 2771),
-      fault({
-        at: 11_000,
-        on: before('START REPLICA'),
-        kind: 'isolate',
-        target: 'primary',
-        forMs: 2498,
-      }),
+      before('START REPLICA', { at: 11_000, kind: 'isolate', target: 'primary', forMs: 2498 }),
     ],
     { load: { writers: 3, pauseMs: 200 } },
   ),
@@ -710,7 +579,7 @@ const FOLLOWERS: readonly Scenario[] = [
     [
       fault({ at: 5208, kind: 'stop', target: 'primary', forMs: 2874 }),
       fault({ at: 5245, kind: 'isolate-from-members', target: 2, forMs: 7183 }),
-      fault({ at: 9000, on: after('START REPLICA'), kind: 'purge', target: 'there', forMs: 83 }),
+      after('START REPLICA', { at: 9000, kind: 'purge', forMs: 83 }),
     ],
     { load: { writers: 1, pauseMs: 788 } },
   ),
@@ -763,14 +632,8 @@ const FOLLOWERS: readonly Scenario[] = [
       'is needed, but responds late.',
     [
       fault({ at: 5000, kind: 'switchover', target: 'primary', forMs: 100 }),
-      fault({
-        at: 5000,
-        on: before("SOURCE_HOST = 'fenced.invalid'"),
-        kind: 'freeze',
-        target: 'there',
-        forMs: 400,
-      }),
-      fault({ at: 5000, on: before('INSERT INTO'), kind: 'power', target: 0, forMs: 9000 }),
+      before("SOURCE_HOST = 'fenced.invalid'", { at: 5000, kind: 'freeze', forMs: 400 }),
+      before('INSERT INTO', { at: 5000, kind: 'power', target: 0, forMs: 9000 }),
     ],
     { gapMs: 3000 },
   ),
@@ -784,13 +647,7 @@ const OLD_COMMITS: readonly Scenario[] = [
     [
       fault({ at: 5000, kind: 'isolate-from-members', target: 0, forMs: 2000 }),
       fault({ at: 5400, kind: 'freeze', target: 0, forMs: 4000 }),
-      fault({
-        at: 5000,
-        on: after('read_only = OFF, GLOBAL offline'),
-        kind: 'kill',
-        target: 'there',
-        forMs: 8000,
-      }),
+      after('read_only = OFF, GLOBAL offline', { at: 5000, kind: 'kill', forMs: 8000 }),
     ],
     { incomplete: true },
   ),
@@ -801,20 +658,8 @@ const OLD_COMMITS: readonly Scenario[] = [
     [
       fault({ at: 5000, kind: 'isolate-from-members', target: 0, forMs: 2000 }),
       fault({ at: 5400, kind: 'freeze', target: 0, forMs: 4000 }),
-      fault({
-        at: 5000,
-        on: after('read_only = OFF, GLOBAL offline'),
-        kind: 'kill',
-        target: 'there',
-        forMs: 6000,
-      }),
-      fault({
-        at: 9000,
-        on: after('read_only = OFF, GLOBAL offline'),
-        kind: 'kill',
-        target: 'there',
-        forMs: 6000,
-      }),
+      after('read_only = OFF, GLOBAL offline', { at: 5000, kind: 'kill', forMs: 6000 }),
+      after('read_only = OFF, GLOBAL offline', { at: 9000, kind: 'kill', forMs: 6000 }),
     ],
     { load: { writers: 2, pauseMs: 150, retries: false } },
   ),
@@ -825,14 +670,8 @@ const OLD_COMMITS: readonly Scenario[] = [
     [
       fault({ at: 5000, kind: 'isolate-from-members', target: 0, forMs: 2000 }),
       fault({ at: 5400, kind: 'freeze', target: 0, forMs: 4000 }),
-      fault({
-        at: 5000,
-        on: after('read_only = OFF, GLOBAL offline'),
-        kind: 'kill',
-        target: 'there',
-        forMs: 12_000,
-      }),
-      fault({ at: 9000, on: before('INSERT INTO'), kind: 'mute', target: 0, forMs: 2000 }),
+      after('read_only = OFF, GLOBAL offline', { at: 5000, kind: 'kill', forMs: 12_000 }),
+      before('INSERT INTO', { at: 9000, kind: 'mute', target: 0, forMs: 2000 }),
       fault({ at: 10_500, kind: 'power', target: 0, forMs: 2000 }),
     ],
     { seed: 7, load: { writers: 2, pauseMs: 150, retries: false } },
@@ -927,13 +766,7 @@ export const BYPASSES: readonly Scenario[] = [
     "root writes to R1 without the binlog just as R1's re-seed begins.",
     [
       fault({ at: 5000, kind: 'applier-breaks', target: 1, forMs: 1 }),
-      fault({
-        at: 5000,
-        on: before('STOP REPLICA IO_THREAD'),
-        kind: 'unlogged-write',
-        target: 1,
-        forMs: 1,
-      }),
+      before('STOP REPLICA IO_THREAD', { at: 5000, kind: 'unlogged-write', target: 1, forMs: 1 }),
       fault({ at: 20_000, kind: 'discard-data', target: 1, forMs: 1 }),
     ],
   ),
@@ -980,7 +813,7 @@ export const BYPASSES: readonly Scenario[] = [
     'P is reset, and dies when the failover begins. Its recovered commits have old GTIDs.',
     [
       fault({ at: 5000, kind: 'reset-gtids', target: 0, forMs: 1 }),
-      fault({ at: 5000, on: before('STOP REPLICA IO'), kind: 'kill', target: 0, forMs: 100 }),
+      before('STOP REPLICA IO', { at: 5000, kind: 'kill', target: 0, forMs: 100 }),
     ],
   ),
   scenario(
