@@ -3,7 +3,6 @@ import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import {
   existsSync,
-  globSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -13,7 +12,6 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { createConnection } from 'mysql2/promise';
 import { CACHE_DIR, ROOT } from '../../common/paths.ts';
 import { memberDirectory } from '../../common/servers/mysql/files.ts';
 import { fetchJson } from '../../common/system/http.ts';
@@ -25,7 +23,6 @@ import { waitFor } from '../../drills/harness/wait.ts';
 import { pathsIn, portsFrom } from '../../platform/local/stack/layout.ts';
 import type { StackStatus } from '../../platform/status/view.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
-import { value } from '../harness/replication.ts';
 import { testPrograms } from '../harness/servers.ts';
 
 const START_MS = 120_000;
@@ -38,21 +35,24 @@ export const requiring = (commit: string) => ({
     `requires commit ${commit} in a full git clone: run git fetch --unshallow`,
 });
 
-/** A checkout's dependencies, with each caret range reduced to its major version: `koa@^3`. */
-function dependenciesOf(root: string): ReadonlySet<string> {
-  const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
-    readonly dependencies: Readonly<Record<string, string>>;
-  };
-  return new Set(
-    Object.entries(dependencies).map(
-      ([name, range]) => `${name}@${/^\^[1-9]\d*/.exec(range)?.[0] ?? range}`,
-    ),
-  );
+interface Manifest {
+  readonly version: string;
+  readonly dependencies: Readonly<Record<string, string>>;
+}
+
+const manifestIn = (directory: string): Manifest =>
+  JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest;
+
+/** Whether this checkout has a package, in the same major version if the range allows any. */
+function isInstalled([name, range]: readonly [string, string]): boolean {
+  const directory = join(ROOT, 'node_modules', name);
+  const prefix = /^\^((?:0\.)?\d+)/.exec(range)?.[1] ?? range;
+  return existsSync(directory) && `${manifestIn(directory).version}.`.startsWith(`${prefix}.`);
 }
 
 /** Shares this checkout's packages, and their compile cache, if the release accepts their versions. */
 async function installDependencies(cwd: string): Promise<void> {
-  if (dependenciesOf(cwd).isSubsetOf(dependenciesOf(ROOT)))
+  if (Object.entries(manifestIn(cwd).dependencies).every(isInstalled))
     return symlinkSync(join(ROOT, 'node_modules'), join(cwd, 'node_modules'));
   // The optional packages are Node binaries. Skip them, and run the release on the current Node.
   const flags = ['--omit=optional', '--ignore-scripts', '--no-audit', '--prefer-offline'];
@@ -65,7 +65,7 @@ async function installDependencies(cwd: string): Promise<void> {
  */
 export async function checkOut(commit: string): Promise<string> {
   // The release may link to this checkout's packages, and several checkouts may share the cache.
-  const key = hash('sha256', [ROOT, ...dependenciesOf(ROOT)].join()).slice(0, 8);
+  const key = hash('sha256', JSON.stringify([ROOT, manifestIn(ROOT).dependencies])).slice(0, 8);
   const directory = join(CACHE_DIR, 'releases', `${commit}-${key}`);
   if (existsSync(directory)) return directory;
   mkdirSync(join(CACHE_DIR, 'releases'), { recursive: true });
@@ -193,12 +193,6 @@ export async function succeed(
   return ended;
 }
 
-/** Runs a statement on a new application connection, and returns the first value of the result. */
-export async function query(uri: string, sql: string): Promise<unknown> {
-  await using connection = await createConnection({ uri, allowPublicKeyRetrieval: true });
-  return await value(connection, sql);
-}
-
 /** Runs a query on a restored data directory, with one server instead of a whole stack. */
 export async function queryRestored(
   data: string,
@@ -216,12 +210,6 @@ export async function queryRestored(
     await server.kill();
   }
 }
-
-/** The text of all manifests that `synth` has written. */
-export const manifestsIn = (directory: string): string =>
-  globSync(join(directory, '*.yaml'))
-    .map((path) => readFileSync(path, 'utf8'))
-    .join('\n');
 
 /** The paths of all fields in a JSON value, such as `operator.members[].role`. */
 function fieldsOf(value: unknown, path = ''): readonly string[] {

@@ -1,0 +1,137 @@
+/*
+ * Each release's own code writes a data directory and a backup repository. Today's code then opens
+ * the directory and restores the backup. Add a row for every new release.
+ */
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { temporaryDirectory } from '../harness/directory.ts';
+import type { Installation, Steps, StoredData } from './installation.ts';
+import { checkOut, openWorkspace, queryRestored, requiring, succeed } from './release.ts';
+import {
+  backupCatalog,
+  eventHistory,
+  gatewayLeases,
+  guarantors,
+  unfinishedMigration,
+} from './state.ts';
+import { apiRows, generatedKeys, serverVariables } from './tables.ts';
+
+interface Release {
+  readonly commit: string;
+  /** The file that starts a stack. Default: cli/main.ts. */
+  readonly main?: string;
+  /** The text of holdfast.yaml. */
+  readonly settings?: string;
+  /** What runs on the restored backup. Absent if the release takes no backups. */
+  readonly restores?: 'server' | 'stack';
+  readonly stores: readonly StoredData[];
+}
+
+const WITH_VARIABLES = `platforms: [local]
+databases: { shop: { user: writer } }
+mysql: { config: { div_precision_increment: 6 } }`;
+
+const RELEASES: Readonly<Record<string, Release>> = {
+  '0.1.0': { commit: 'beffd0c', main: 'local/main.ts', stores: [apiRows] },
+  '0.2.0': { commit: '9b3843c', restores: 'stack', stores: [apiRows, backupCatalog] },
+  '0.3.0': {
+    commit: '033fbba',
+    settings: `platforms: [local, kubernetes]
+databases: { shop: { user: writer } }
+gateway: { holdSeconds: 50 }
+mysql: { slowQueryMs: 500, config: { max_connections: 321 } }`,
+    restores: 'stack',
+    stores: [apiRows, backupCatalog, generatedKeys],
+  },
+  '0.4.0': {
+    commit: 'a998e23a',
+    settings: 'platforms: [local]\nmysql: { durability: received }',
+    restores: 'server',
+    stores: [unfinishedMigration, guarantors],
+  },
+  '0.5.0': {
+    commit: 'ba9cf0ad',
+    settings: WITH_VARIABLES,
+    restores: 'server',
+    stores: [gatewayLeases, backupCatalog, serverVariables, eventHistory],
+  },
+  '0.6.0': {
+    commit: 'fde469d1',
+    settings: WITH_VARIABLES,
+    restores: 'server',
+    stores: [apiRows, gatewayLeases, backupCatalog, serverVariables, eventHistory],
+  },
+};
+
+async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
+  const { commit, settings, restores, stores } = release;
+  const checkout = await checkOut(commit);
+  const main = join(checkout, release.main ?? 'cli/main.ts');
+  const workspace = await openWorkspace(t);
+  const { directory, env, start, stop, healthy } = workspace;
+  const data = join(directory, 'data');
+  env['INIT_CWD'] = directory;
+  if (settings !== undefined) writeFileSync(join(directory, 'holdfast.yaml'), settings);
+  if (!stores.includes(apiRows)) env['HOLDFAST_DATABASE_ONLY'] = 'true';
+  if (restores !== undefined) {
+    env['BACKUP_REPOSITORY'] = join(directory, 'backups');
+    env['BACKUP_UPLOAD_SECONDS'] = '1';
+  }
+
+  await using resources = new AsyncDisposableStack();
+  const cli =
+    (file?: string) =>
+    async (...args: readonly string[]) =>
+      (await succeed([...args, '--data', data], env, file)).stdout;
+  const installation: Installation = {
+    ...workspace,
+    data,
+    checkout,
+    main,
+    resources,
+    released: cli(main),
+    today: cli(),
+    archived: () => workspace.archived(async () => all.findLast((one) => one.commit)?.commit?.()),
+  };
+  const all = stores.map((stored) => stored(installation));
+  async function each(step: Exclude<keyof Steps, 'inRestoredData'>): Promise<void> {
+    for (const steps of all) await steps[step]?.();
+  }
+
+  await start(data, main);
+  await healthy();
+  await each('beforeBackup');
+  if (restores !== undefined) await installation.released('backup');
+  await each('afterBackup');
+  if (restores !== undefined) await installation.archived();
+  await each('beforeStop');
+  await stop();
+  await each('whileStopped');
+
+  // There is no holdfast.yaml here, so only the repository knows the settings.
+  const elsewhere = temporaryDirectory('holdfast-release-');
+  const restored = join(elsewhere, 'restored');
+  if (restores !== undefined)
+    await succeed(['restore', '--data', restored, '--of', data], { ...env, INIT_CWD: elsewhere });
+
+  await start(data);
+  await healthy();
+  await each('afterUpgrade');
+
+  if (restores === 'server') {
+    for (const steps of all)
+      await steps.inRestoredData?.((sql) => queryRestored(restored, sql, t.signal));
+  } else if (restores === 'stack') {
+    env['BACKUP_REPOSITORY'] = '';
+    await start(restored);
+    await healthy();
+    await each('inRestoredStack');
+  }
+}
+
+for (const [version, release] of Object.entries(RELEASES))
+  test(`opens what ${version} has stored`, requiring(release.commit), (t) =>
+    upgradeFrom(release, t),
+  );
