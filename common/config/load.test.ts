@@ -136,7 +136,6 @@ test('loading settings warns about .env lines that are misspelled, malformed, du
         'BACKUP_PASSWORD=ab#cd',
         'DATABASE_URL=x',
         'AWS_ACCESS_KEY_ID=x',
-        'MYSQL_POOL_SIZE=5',
         'PORT=9001',
       ].join('\n'),
       'holdfast.yaml.txt': '',
@@ -148,10 +147,9 @@ test('loading settings warns about .env lines that are misspelled, malformed, du
     'holdfast.yaml.txt is ignored: rename it to holdfast.yaml.',
     '.env, line 2: ignored: expected NAME=VALUE.',
     '.env, line 6: the value of BACKUP_PASSWORD ends at "#"; quote it to keep the rest.',
-    '.env, line 10: PORT is set again; this value is used.',
+    '.env, line 9: PORT is set again; this value is used.',
     'BACKUP_REPOSITROY in .env is not a setting and is ignored; did you mean BACKUP_REPOSITORY?',
     'These names in .env are not settings of holdfast: DATABASE_URL.',
-    'MYSQL_POOL_SIZE in .env is deprecated: see docs/guides/upgrade.md.',
     '--set operator.replicas has no effect on the local platform.',
   ]);
 });

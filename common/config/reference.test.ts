@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { DEPRECATED_SETTINGS } from './deprecated.ts';
 import { FIELDS, type Field } from './fields.ts';
 import { forEditors } from './json-schema.ts';
 import { PROTECTED_OPTIONS } from './mysql-options.ts';
@@ -95,14 +94,6 @@ ${[...resources].map(([path, fields]) => `| ${code(path)} | ${fields.map(({ node
 | protected because | options |
 |---|---|
 ${PROTECTED_OPTIONS.map(({ reason, names }) => `| ${reason} | ${names.map(code).join(', ')} |`).join('\n')}
-
-## Deprecated settings
-
-These settings of 0.1.0 are accepted with a warning.
-
-| setting | ignored because |
-|---|---|
-${[...DEPRECATED_SETTINGS].map(([path, { why }]) => `| ${code(path)} | ${why} |`).join('\n')}
 `;
   t.assert.fileSnapshot(
     page,

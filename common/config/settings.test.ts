@@ -165,28 +165,6 @@ test('a MySQL option cannot inject another option into my.cnf', () => {
   assert.match(optionProblem('sql_mode', ['ANSI']), /expected a single value/);
 });
 
-test('ignores the deprecated settings of release 0.1.0, such as syncRelayLog, with a warning', () => {
-  const values = {
-    mysql: { members: 3, syncRelayLog: 10_000 },
-    redis: { servers: 3 },
-    edge: { hostPorts: [8000, 8001] },
-  };
-  const { settings, warnings } = resolveSettings([{ source: 'old.yaml', values }], 'kubernetes');
-  assert.deepEqual(settings, DEFAULTS);
-  assert.deepEqual(
-    warnings.map((text) => text.split(':')[0]),
-    [
-      'mysql.members (old.yaml) is deprecated and ignored',
-      'mysql.syncRelayLog (old.yaml) is deprecated and ignored',
-      'redis.servers (old.yaml) is deprecated and ignored',
-      'edge.hostPorts (old.yaml) is deprecated and ignored',
-    ],
-  );
-  assert.deepEqual(problemsOf({ 'mysql.members': 5 }), [
-    'mysql.members: 5 is not supported: there are always 3 members',
-  ]);
-});
-
 test('a MySQL option is refused as a number that may have been rounded, and accepted as a string', () => {
   const config = (max_join_size: unknown): unknown =>
     settingsFrom([{ mysql: { config: { max_join_size } } }]).mysql.config;

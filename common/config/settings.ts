@@ -1,5 +1,4 @@
 import { Ajv, type ValidateFunction } from 'ajv';
-import { DEPRECATED_SETTINGS } from './deprecated.ts';
 import { ConfigError } from './environment.ts';
 import { appliesTo, defaultOf, fieldAt, FIELDS, MYSQL_CONFIG, type Field } from './fields.ts';
 import type { Node, Platform } from './kinds.ts';
@@ -117,21 +116,11 @@ class Merger {
       const name = `${shown(path).replaceAll('"', '')} (${source})`;
       this.problems.delete(path);
       try {
-        if (!this.#isDeprecated(path, value, name)) this.#set(path, value, source);
+        this.#set(path, value, source);
       } catch (error) {
         this.problems.set(path, `${name}: ${(error as Error).message}`);
       }
     }
-  }
-
-  #isDeprecated(path: string, value: unknown, name: string): boolean {
-    const deprecated = DEPRECATED_SETTINGS.get(path);
-    if (deprecated === undefined) return false;
-    const { why, only } = deprecated;
-    if (only !== undefined && Number(value) !== only)
-      throw new Error(`${shown(value)} is not supported: ${why}`);
-    this.warnings.push(`${name} is deprecated and ignored: ${why}.`);
-    return true;
   }
 
   #store(path: string, entry: Effective): void {

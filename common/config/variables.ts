@@ -1,4 +1,3 @@
-import { DEPRECATED_VARIABLES } from './deprecated.ts';
 import type { Variables } from './environment.ts';
 import { FIELDS, MYSQL_CONFIG } from './fields.ts';
 import type { Platform } from './kinds.ts';
@@ -70,12 +69,7 @@ const PROGRAM_VARIABLES = `
 const FOR_RESTIC =
   /^(?:(?:AWS|AZURE|B2|GOOGLE|OS|ST|RCLONE|RESTIC|SSL|SSH)_|(?:HTTPS?|NO)_PROXY$)/i;
 
-const KNOWN = [
-  ...pathsFor('local').keys(),
-  ...ENVIRONMENT_ONLY,
-  ...PROGRAM_VARIABLES,
-  ...DEPRECATED_VARIABLES,
-];
+const KNOWN = [...pathsFor('local').keys(), ...ENVIRONMENT_ONLY, ...PROGRAM_VARIABLES];
 
 const isUnknown = (name: string): boolean =>
   !KNOWN.includes(name) && !name.startsWith(MYSQL_PREFIX) && !FOR_RESTIC.test(name);
@@ -89,7 +83,7 @@ function misspelled(name: string, origin: string): readonly string[] {
 }
 
 /**
- * Returns warnings about unknown, ignored or deprecated names in `.env`. These are not errors,
+ * Returns warnings about unknown or ignored names in `.env`. These are not errors,
  * because an application may share the file with holdfast.
  */
 export function dotenvWarnings(variables: Variables): readonly string[] {
@@ -102,9 +96,6 @@ export function dotenvWarnings(variables: Variables): readonly string[] {
       : [`These names in .env are not settings of holdfast: ${others.join(', ')}.`]),
     ...ENVIRONMENT_ONLY.filter((name) => name in variables).map(
       (name) => `${name} in .env is ignored: set it in the environment.`,
-    ),
-    ...DEPRECATED_VARIABLES.filter((name) => name in variables).map(
-      (name) => `${name} in .env is deprecated: see docs/guides/upgrade.md.`,
     ),
   ];
 }

@@ -28,7 +28,7 @@ test('rejects replica counts that are too low for high availability or too high 
   assert.equal(countsWith({ 'web.replicas': 25 }, 'kubernetes').web, 25);
 });
 
-test('parses `holdfast scale` arguments such as web=5, with aliases and in any letter case', () => {
+test('parses `holdfast scale` arguments such as web=5, with synonyms and in any letter case', () => {
   assert.deepEqual(
     parseCounts(['web=5', 'Redis=4', 'sentinels=5', 'nginx=3', 'mysql=3', 'web=5']),
     {

@@ -107,7 +107,7 @@ export function* countViolations(settings: Settings, platform: Platform): Genera
 }
 
 /** Other names that the status and the documentation use for the tiers. */
-const ALIASES = new Map([
+const SYNONYMS = new Map([
   ['nginx', 'edge'],
   ['koa', 'web'],
   ['sentinels', 'sentinel'],
@@ -141,7 +141,7 @@ export function parseCounts(
       throw new UsageError(
         `"${printable(word)}" is not TIER=COUNT with a whole number, such as web=5.`,
       );
-    const name = ALIASES.get(written.toLowerCase()) ?? written.toLowerCase();
+    const name = SYNONYMS.get(written.toLowerCase()) ?? written.toLowerCase();
     const count = Number(digits);
     if (name === 'mysql') {
       if (count === MYSQL_MEMBERS) continue;
