@@ -32,7 +32,6 @@ export const asDrill = (command: Command): Command =>
 
 /** Declares the commands that inject faults, and check what clients see. */
 export function addDrillCommands(program: Command): void {
-  program.commandsGroup('Testing:');
   asDrill(program.command('drill'))
     .description('Inject a failure under load and verify that no write is lost')
     .argument('[names...]', 'drills to run, or "all"; omit to list them')

@@ -12,9 +12,9 @@ const inPod = (...args) =>
 
 test("the image's help lists only the commands that work in a pod", () => {
   const { stdout } = inPod('--help');
-  assert.match(stdout, /^ {2}upgrade-mysql /m);
+  assert.match(stdout, /, upgrade-mysql$/m);
   assert.match(stdout, /default: "shop-db"/);
-  assert.doesNotMatch(stdout, /^ {2}(drill|start|restore|--target) /m);
+  assert.doesNotMatch(stdout, /(?: {2}|, )(drill|start|restore|--target)\b/);
   assert.match(inPod('backup', '--help').stdout, /^ {2}list /m);
 });
 

@@ -50,18 +50,11 @@ test('lists all commands on one screen with --help or without a command', async 
   const [code, help] = await cli(['--help']);
   assert.equal(code, 0);
   const lines = help.split('\n');
-  assert.ok(lines.length <= 65 && lines.every((line) => line.length <= 100), help);
-  for (const word of [
-    'start',
-    'stop',
-    'status',
-    'logs [NAME]',
-    'switchover [MEMBER]',
-    'drill [NAMES…]',
-    'completion SHELL',
-    '--data <dir>',
-  ])
-    assert.ok(help.includes(`\n  ${word} `), word);
+  assert.ok(lines.length <= 24 && lines.every((line) => line.length <= 100), help);
+  assert.match(help, /\n\n {2}start +Start .*\n {2}stop .*\n {2}status /);
+  for (const word of [...createProgram().commands.map((one) => one.name()), '--data <dir>'])
+    assert.match(help, new RegExp(`(?: {2}|, )${word}(?: {2}|,|\\n)`));
+  assert.match((await cli(['switchover', '--help']))[1], /^Usage: holdfast switchover .*\[member]/);
   assert.equal((await cli([]))[0], EXIT.usage);
 });
 

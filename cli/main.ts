@@ -1,5 +1,5 @@
 /*
- * The `holdfast` command line. program.ts declares and runs the commands. The handlers are in
+ * The `holdfast` command line. program.ts assembles and runs the commands. They are defined in
  * operations/ (status, failover, backups, scaling), database/ (databases, accounts, import),
  * migrate/, restore/, settings/, dashboard/ and seed/. options/ parses arguments and provides shell
  * completion.

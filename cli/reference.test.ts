@@ -3,8 +3,7 @@ import { test } from 'node:test';
 import type { Command } from 'commander';
 import { ERROR_CODES } from '../common/errors/codes.ts';
 import { EXIT } from '../common/terminal/command.ts';
-import { FOR_ONE_SHARD } from './options/shard.ts';
-import { scopeOf } from './options/target.ts';
+import { acceptsShard, scopeOf } from './options/target.ts';
 import { createProgram } from './program.ts';
 
 const pathOf = (name: string): string => join(import.meta.dirname, '../docs/reference', name);
@@ -48,7 +47,7 @@ function globalOptions(name: string): readonly string[] {
   if (name === 'chaos') return ['--target', '--namespace'];
   if (scopeOf(name) === 'local installation') return ['--data'];
   if (scopeOf(name) !== 'installation') return [];
-  return ['--data', '--target', '--namespace', ...(FOR_ONE_SHARD.has(name) ? ['--shard'] : [])];
+  return ['--data', '--target', '--namespace', ...(acceptsShard(name) ? ['--shard'] : [])];
 }
 
 function section([name, command]: readonly [string, Command]): string {

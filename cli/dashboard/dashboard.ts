@@ -48,9 +48,6 @@ export async function dashboard(options: Options, file?: string): Promise<number
   return EXIT.ok;
 }
 
-/** @public Alias for the name that this function had in 0.2.0. */
-export { dashboard as page };
-
 async function replay(file: string, port: number): Promise<void> {
   const served = await serveDashboard(port, replayed(readRecording(file)));
   show(served.link);

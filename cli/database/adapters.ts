@@ -12,7 +12,7 @@ import type { Databases } from '../../platform/maintenance/databases/adapter.ts'
 import { hasDatabase } from '../../platform/maintenance/databases/observe.ts';
 import { adapterAt, shardsWith } from '../../platform/maintenance/databases/placement.ts';
 import { onPrimary, type Query } from '../../platform/maintenance/databases/primary.ts';
-import { whereOf } from '../options/shard.ts';
+import { platformAt } from '../operations/running-stack.ts';
 
 /**
  * One adapter per shard, indexed by shard number. Each gives access to the shard's primary and
@@ -104,7 +104,8 @@ export async function importTarget(given: Where, databases: readonly string[]): 
   for (const name of databases)
     for (const shard of await holdersOf(adapters, name, given.shard)) places.push([name, shard]);
   const shard = given.shard ?? places[0]?.[1] ?? 0;
-  if (places.every(([, holder]) => holder === shard)) return { ...whereOf(where, shard), shard };
+  if (places.every(([, holder]) => holder === shard))
+    return { ...(await platformAt(where).shard(shard)), shard };
   const facts = places.map(([name, holder]) => `${printable(name)} is on shard ${holder}`);
   throw new Problem(
     `Cannot import into shard ${shard}: ${facts.join(', ')}, and data never moves between shards. ` +

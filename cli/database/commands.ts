@@ -11,7 +11,7 @@ const COPY_TO = [
   "on Kubernetes, keep a copy of its Secret in your application's namespace",
 ] as const;
 
-/** `holdfast database`, `holdfast account` and their subcommands. */
+/** `holdfast database`, `holdfast account` and `holdfast import`. */
 export function addDatabaseCommands(program: Command): void {
   const database = program
     .command('database')
@@ -44,6 +44,7 @@ export function addDatabaseCommands(program: Command): void {
     .action(does(async () => (await import('./database.ts')).list));
   addRotate(database);
   addAccountCommands(program);
+  addImport(program);
 }
 
 function addRotate(group: Command): void {
@@ -91,4 +92,15 @@ function addAccountCommands(program: Command): void {
     .option('--json', 'print the result as JSON')
     .action(does(async () => (await import('./account.ts')).list));
   addRotate(account);
+}
+
+function addImport(program: Command): void {
+  program
+    .command('import')
+    .description('Import an SQL dump or a seed script, all or nothing')
+    .argument('<file>', 'SQL file, plain or gzip-compressed; - for standard input')
+    .option('--database <name>', 'import into this database instead of the one that the dump names')
+    .option('--replace', 'overwrite tables that have rows, and stored objects of the same name')
+    .option('--check', 'validate the file without importing it; needs no running cluster')
+    .action(does(async () => (await import('./import.ts')).importDump));
 }

@@ -22,9 +22,7 @@ async function requestCreation(where: Where, request: DatabasesRequest): Promise
   const hasOtherFailed = last?.outcome?.kind === 'failed' && last.request.kind !== request.kind;
   if (last?.outcome === null || hasOtherFailed) return '';
   const record = newRecord(request, last);
-  // Storing the request fails if the stack runs an earlier release, which has no maintenance
-  // reconciler. The caller then creates the account directly.
-  const isRecorded = await store.write(record, version).catch(() => false);
+  const isRecorded = await store.write(record, version);
   return isRecorded ? follow(store, record.id, () => {}) : '';
 }
 

@@ -5,7 +5,7 @@ import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { Refused } from '../../data/migrate/errors.ts';
 import { parseTable, pathOf } from '../../data/migrate/recopy/names.ts';
-import { RECOPY_ACCEPTED, requestStep } from '../../platform/maintenance/migrate/request.ts';
+import { requestStep } from '../../platform/maintenance/migrate/request.ts';
 import { detachOnInterrupt, targetAt } from './target.ts';
 import { untilCaughtUp } from './watch.ts';
 
@@ -46,11 +46,7 @@ export async function recopy(
   }
   const id = randomUUID();
   detachOnInterrupt(target, 'copy');
-  const summary = await requestStep(records, 'verify', show, { recopy: { id, tables } });
-  if (summary !== RECOPY_ACCEPTED)
-    throw new Refused(
-      'Cannot copy tables again: the installation runs an older release. Upgrade it.',
-    );
+  await requestStep(records, 'verify', show, { recopy: { id, tables } });
   await untilCaughtUp(target, ({ recopied = [] }) => recopied.includes(id));
   show(`Copied ${list} again.\nNext: npx holdfast migrate verify`);
   return EXIT.ok;

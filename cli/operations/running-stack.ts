@@ -1,24 +1,30 @@
 import { dirname } from 'node:path';
+import { shardNamespace } from '../../common/deployment/shard-names.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import type { Where } from '../../common/terminal/command.ts';
 import type { Progress } from '../../common/terminal/progress.ts';
 import type * as Backups from '../../platform/kubernetes/data/backups.ts';
 import { installedShards, parentOf } from '../../platform/kubernetes/shard-count.ts';
-import { storedShards } from '../../platform/local/shards/paths.ts';
 import type { RunningStack } from '../../platform/running-stack.ts';
 
 /*
  * Selects the platform for `--target`. Imports are lazy, so a command loads only the modules it
- * uses.
+ * uses. The container image has no platform/local/.
  */
 
 function local(where: Where) {
   const { data, shard = 0 } = where;
+  const paths = () => import('../../platform/local/shards/paths.ts');
   return {
     stack: async () => (await import('../../platform/local/running-stack.ts')).localStack(data),
     backups: (): Promise<typeof Backups> => import('../../platform/local/backup/commands.ts'),
     exporter: async () => (await import('../../platform/local/backup/export.ts')).exporterAt(where),
-    shards: () => Promise.resolve(storedShards(data)),
+    shards: async () => (await paths()).storedShards(data),
+    /** Returns the location of one of the installation's shards. */
+    shard: async (k: number): Promise<Where> => ({
+      ...where,
+      data: (await paths()).shardDirectory(data, k),
+    }),
     /**
      * Returns the shard that the command targets, and the location of the installation's shard 0.
      */
@@ -50,6 +56,7 @@ function kubernetes(where: Where): Platform {
     exporter: async () =>
       (await import('../../platform/kubernetes/data/export.ts')).exporterAt(where),
     shards: () => installedShards(new Kube(namespace)),
+    shard: (k) => Promise.resolve({ ...where, namespace: shardNamespace(namespace, k) }),
     async locate() {
       const parent = await parentOf(new Kube(namespace));
       if (!parent) return { root: where, shard: 0 };

@@ -23,7 +23,6 @@ export const withNamespace = (command: Command): Command =>
 
 /** Declares the commands that show and apply the configuration. */
 export function addConfigCommands(program: Command): void {
-  program.commandsGroup('Configuration:');
   withNamespace(withSettings(program.command('config')))
     .description('Print the settings that a start would use, and their sources')
     .option('--json', 'print JSON')
