@@ -79,7 +79,7 @@ for (const entry of ENTRIES) {
     const elsewhere = [...files].filter(
       (file) =>
         ![...COPIED, 'package.json'].some((path) => `${file}/`.startsWith(`${path}/`)) ||
-        /\/testing\/|\.test\.ts$/.test(file),
+        /^platform\/local\/|\/testing\/|\.test\.ts$/.test(file),
     );
     assert.deepEqual(elsewhere, []);
     const { dependencies } = JSON.parse(read('package.json')) as {

@@ -3,7 +3,7 @@
 'use strict';
 
 const { execFileSync } = require('node:child_process');
-const { cpSync, readdirSync, rmSync } = require('node:fs');
+const { cpSync, readdirSync, readFileSync, rmSync } = require('node:fs');
 const path = require('node:path');
 
 const ROOT = path.join(__dirname, '..');
@@ -18,6 +18,8 @@ const ASSET = /\.(sh|sql|lua|c|cjs|go|java|py|html|css|svg|tpl)$/;
  */
 const BROWSER_CODE = /^dashboard\/(browser\/.*|protocol|words)\.ts$/;
 
+const DECLARATION_IMPORT = /(?:from |import[ (])["'](\.[^"']+)\.[jt]s["']/g;
+
 function assetsIn(directory) {
   return readdirSync(path.join(ROOT, directory), { recursive: true, encoding: 'utf8' })
     .map((name) => `${directory}/${name}`)
@@ -25,12 +27,33 @@ function assetsIn(directory) {
     .filter((file) => ASSET.test(file) || BROWSER_CODE.test(file));
 }
 
+/** Skips type checking, which `npm run check` does. Logs to stderr, because `npm pack` uses stdout. */
+function compile(...options) {
+  execFileSync(process.execPath, [TSC, '-p', 'tsconfig.package.json', '--noCheck', ...options], {
+    cwd: ROOT,
+    stdio: ['ignore', process.stderr, process.stderr],
+  });
+}
+
+/** Keeps only the declaration files that the package's exports reach. */
+function removeUnusedDeclarations() {
+  const exported = Object.values(require('../package.json').exports);
+  const reached = new Set(exported.map(({ types }) => path.join(ROOT, types)));
+  for (const file of reached) {
+    for (const [, name] of readFileSync(file, 'utf8').matchAll(DECLARATION_IMPORT))
+      reached.add(path.join(path.dirname(file), `${name}.d.ts`));
+  }
+  for (const name of readdirSync(LIB, { recursive: true, encoding: 'utf8' })) {
+    const file = path.join(LIB, name);
+    if (file.endsWith('.d.ts') && !reached.has(file)) rmSync(file);
+  }
+}
+
 rmSync(LIB, { recursive: true, force: true });
-// Skip type checking, which `npm run check` does. Log to stderr, because `npm pack` uses stdout.
-execFileSync(process.execPath, [TSC, '-p', 'tsconfig.package.json', '--noCheck'], {
-  cwd: ROOT,
-  stdio: ['ignore', process.stderr, process.stderr],
-});
+// Only the declarations need comments, which editors show.
+compile('--declaration', 'false', '--removeComments');
+compile('--emitDeclarationOnly');
+removeUnusedDeclarations();
 const directories = readdirSync(LIB, { withFileTypes: true }).filter((one) => one.isDirectory());
 for (const file of directories.flatMap(({ name }) => assetsIn(name))) {
   cpSync(path.join(ROOT, file), path.join(LIB, file));

@@ -16,6 +16,7 @@ const LONG = { timeout: 600_000 };
 const user = new User();
 after(() => user.remove());
 
+const FOR_CONTRIBUTORS = /CONTRIBUTING\.md|\badr\/|\b(architecture|release-check|testing)\.md/;
 const GIT_URL = `git+file://${user.repository}`;
 
 /** Runs `npm pack` in a fresh clone, and returns the tarball's path. */
@@ -193,7 +194,7 @@ test(
   LONG,
   async () => {
     const { packed } = await project();
-    const unwanted = /\/(testing|fixtures|snapshots)[/.]/;
+    const unwanted = /(^|\/)(testing|fixtures|snapshots)[/.]|^lib\/cli\/.*\.d\.ts$/;
     assert.deepEqual(
       packed.filter((file) => unwanted.test(file)),
       [],
@@ -213,13 +214,20 @@ test('the npm package contains every module that its code imports or starts', LO
 });
 
 test(
-  'the npm package contains every file and heading that its documentation links to',
+  'the npm package contains every file and heading that its documentation links to, except pages for contributors',
   LONG,
   async () => {
     const { root, packed } = await project();
     const documents = packed.filter((file) => file.endsWith('.md'));
     assert.ok(documents.includes('README.md') && documents.includes('docs/guides/install.md'));
-    assert.deepEqual(brokenLinksIn(root, documents), []);
+    assert.deepEqual(
+      documents.filter((file) => FOR_CONTRIBUTORS.test(file)),
+      [],
+    );
+    assert.deepEqual(
+      brokenLinksIn(root, documents).filter((link) => !FOR_CONTRIBUTORS.test(link)),
+      [],
+    );
   },
 );
 
@@ -246,7 +254,7 @@ for (const scope of ['global', 'local'] as const)
   );
 
 slowTest(
-  "after a global install of a fresh clone's npm tarball, the dashboard and the commands start, synth, drill and simulate work",
+  "after a global install of a fresh clone's npm tarball, the dashboard and the commands start, synth, drill and chaos work",
   LONG,
   async (t) => {
     const installed = await install('tarball-global', await tarball(), 'global');
@@ -255,7 +263,7 @@ slowTest(
     await checkStart(t, installed);
     await user.run(cwd, `${holdfast} drill mysql-primary-kill --no-time-limits >&2`);
     assert.equal(globSync('drill-reports/*.jsonl', { cwd }).length, 1);
-    await user.run(cwd, `${holdfast} simulate --seeds 2 >&2`);
+    await user.run(cwd, `${holdfast} chaos --sql-only --rounds 1 --slack 20 >&2`);
   },
 );
 
