@@ -5,8 +5,7 @@ import type { openWorkspace } from './release.ts';
 /** A local installation that a release creates, and that today's code then takes over. */
 export interface Installation extends Omit<Awaited<ReturnType<typeof openWorkspace>>, 'archived'> {
   readonly data: string;
-  /** The directory of the release's source, and its CLI. */
-  readonly checkout: string;
+  /** The release's CLI. */
   readonly main: string;
   /** Runs a command of the release on the data directory, and returns its output. */
   readonly released: (...args: readonly string[]) => Promise<string>;

@@ -7,10 +7,9 @@ import { test } from 'node:test';
 import type { Command } from 'commander';
 import { ROOT } from '../../common/paths.ts';
 import { loadHarness } from '../oracle/servers/cluster.ts';
-import { checkOut, missingFields, requiring } from './release.ts';
+import { checkOut, commitOf, missingFields, requiring } from './release.ts';
 
-/** 0.6.0 */
-const COMMIT = 'fde469d1';
+const COMMIT = commitOf('0.6.0');
 
 /** The changelog has an upgrade step for each. */
 const REMOVED_COMMANDS = ['bench', 'conformance', 'footprint', 'measure', 'simulate', 'site'];

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { run } from '../../common/system/run.ts';
 import { runCli } from '../../drills/harness/cli.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
-import { checkOut, requiring, succeed } from './release.ts';
+import { checkOut, commitOf, requiring, succeed } from './release.ts';
 
 /** Every setting of 0.1.0, from its own defaults, without those that the changelog says to delete. */
 async function settingsOfFirstRelease(cwd: string): Promise<string> {
@@ -23,13 +23,11 @@ async function settingsOfFirstRelease(cwd: string): Promise<string> {
 const CASES = [
   {
     version: '0.1.0',
-    commit: 'beffd0c',
     settings: settingsOfFirstRelease,
     expected: [/sync_relay_log = 1\b/, /^(?![^]*sync_relay_log = 10000)/],
   },
   {
     version: '0.2.0',
-    commit: '9b3843c',
     settings: () => `namespace: shop
 images: { holdfast: 'shop:2' }
 mysql: { bufferPoolMiB: 64, storage: { size: 5Gi } }
@@ -47,7 +45,6 @@ backup: { repository: 's3:https://backups.example.com/shop' }`,
   },
   {
     version: '0.3.0',
-    commit: '033fbba',
     settings: () => `namespace: shop
 databases: { shop: { user: writer } }
 gateway: { holdSeconds: 50, clients: { namespaces: [storefront] } }
@@ -56,24 +53,24 @@ mysql: { slowQueryMs: 500 }`,
   },
   {
     version: '0.6.0',
-    commit: 'fde469d1',
     settings: () => 'namespace: shop',
     expected: [],
     canRoll: true,
   },
 ];
 
-for (const { version, commit, settings, added = [], expected, canRoll = false } of CASES)
+for (const { version, settings, added = [], expected, canRoll = false } of CASES)
   test(
     `synth accepts a settings file of ${version}, and ${canRoll ? 'overwrites' : 'refuses to overwrite'} that release's manifests`,
-    requiring(commit),
+    requiring(commitOf(version)),
     async () => {
-      const cwd = await checkOut(commit);
+      const cwd = await checkOut(commitOf(version));
       const directory = temporaryDirectory('holdfast-release-');
       const file = join(directory, 'holdfast.yaml');
       writeFileSync(file, await settings(cwd));
       const options = ['--settings', file, '--out', join(directory, 'dist')];
-      await run(['npm', 'run', 'synth', '--', ...options], { cwd });
+      const synth = version === '0.1.0' ? ['charts-ts/main.ts'] : ['cli/main.ts', 'synth'];
+      await run([process.execPath, ...synth, ...options], { cwd });
       if (!canRoll) {
         assert.match(
           (await runCli(['synth', ...options, ...added])).stderr,

@@ -27,6 +27,13 @@ import { testPrograms } from '../harness/servers.ts';
 
 const START_MS = 120_000;
 
+/** The commit of a release, from commits.tsv. */
+export const commitOf = (version: string): string =>
+  readFileSync(join(import.meta.dirname, 'commits.tsv'), 'utf8')
+    .split('\n')
+    .find((line) => line.startsWith(`${version}\t`))
+    ?.split('\t')[1] ?? assert.fail(`Add ${version} to commits.tsv.`);
+
 /** Test options that skip the test if this clone lacks the commit. */
 export const requiring = (commit: string) => ({
   timeout: 400_000,
@@ -176,7 +183,7 @@ export async function openWorkspace(t: TestContext) {
     return waitFor('the last write to be archived', isArchived, 150_000, 500);
   }
 
-  return { directory, env, start, stop: () => stop(), healthy, archived, post, rows };
+  return { directory, env, start, stop: () => stop(), status, healthy, archived, post, rows };
 }
 
 /**

@@ -1,14 +1,16 @@
 /*
  * Each release's own code writes a data directory and a backup repository. Today's code then opens
- * the directory and restores the backup. Add a row for every new release.
+ * the directory and restores the backup. Add a row here and in commits.tsv for every release.
  */
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { run } from '../../common/system/run.ts';
+import { waitFor } from '../../drills/harness/wait.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import type { Installation, Steps, StoredData } from './installation.ts';
-import { checkOut, openWorkspace, queryRestored, requiring, succeed } from './release.ts';
+import { checkOut, commitOf, openWorkspace, queryRestored, requiring, succeed } from './release.ts';
 import {
   backupCatalog,
   eventHistory,
@@ -19,9 +21,8 @@ import {
 import { apiRows, generatedKeys, serverVariables } from './tables.ts';
 
 interface Release {
-  readonly commit: string;
-  /** The file that starts a stack. Default: cli/main.ts. */
-  readonly main?: string;
+  /** Whether it has only npm scripts, instead of the `holdfast` command. */
+  readonly lacksCli?: true;
   /** The text of holdfast.yaml. */
   readonly settings?: string;
   /** What runs on the restored backup. Absent if the release takes no backups. */
@@ -34,10 +35,9 @@ databases: { shop: { user: writer } }
 mysql: { config: { div_precision_increment: 6 } }`;
 
 const RELEASES: Readonly<Record<string, Release>> = {
-  '0.1.0': { commit: 'beffd0c', main: 'local/main.ts', stores: [apiRows] },
-  '0.2.0': { commit: '9b3843c', restores: 'stack', stores: [apiRows, backupCatalog] },
+  '0.1.0': { lacksCli: true, stores: [apiRows] },
+  '0.2.0': { restores: 'stack', stores: [apiRows, backupCatalog] },
   '0.3.0': {
-    commit: '033fbba',
     settings: `platforms: [local, kubernetes]
 databases: { shop: { user: writer } }
 gateway: { holdSeconds: 50 }
@@ -46,31 +46,28 @@ mysql: { slowQueryMs: 500, config: { max_connections: 321 } }`,
     stores: [apiRows, backupCatalog, generatedKeys],
   },
   '0.4.0': {
-    commit: 'a998e23a',
     settings: 'platforms: [local]\nmysql: { durability: received }',
     restores: 'server',
     stores: [unfinishedMigration, guarantors],
   },
   '0.5.0': {
-    commit: 'ba9cf0ad',
     settings: WITH_VARIABLES,
     restores: 'server',
     stores: [gatewayLeases, backupCatalog, serverVariables, eventHistory],
   },
   '0.6.0': {
-    commit: 'fde469d1',
     settings: WITH_VARIABLES,
     restores: 'server',
     stores: [apiRows, gatewayLeases, backupCatalog, serverVariables, eventHistory],
   },
 };
 
-async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
-  const { commit, settings, restores, stores } = release;
-  const checkout = await checkOut(commit);
-  const main = join(checkout, release.main ?? 'cli/main.ts');
+async function upgradeFrom(version: string, release: Release, t: TestContext): Promise<void> {
+  const { lacksCli, settings, restores, stores } = release;
+  const checkout = await checkOut(commitOf(version));
+  const main = join(checkout, lacksCli ? 'local/main.ts' : 'cli/main.ts');
   const workspace = await openWorkspace(t);
-  const { directory, env, start, stop, healthy } = workspace;
+  const { directory, env, start, stop, status, healthy } = workspace;
   const data = join(directory, 'data');
   env['INIT_CWD'] = directory;
   if (settings !== undefined) writeFileSync(join(directory, 'holdfast.yaml'), settings);
@@ -85,13 +82,14 @@ async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
     (file?: string) =>
     async (...args: readonly string[]) =>
       (await succeed([...args, '--data', data], env, file)).stdout;
+  const script = async (name = '', ...args: readonly string[]) =>
+    (await run(['npm', 'run', name, '--', ...args, '--data', data], { cwd: checkout })).stdout;
   const installation: Installation = {
     ...workspace,
     data,
-    checkout,
     main,
     resources,
-    released: cli(main),
+    released: lacksCli ? script : cli(main),
     today: cli(),
     archived: () => workspace.archived(async () => all.findLast((one) => one.commit)?.commit?.()),
   };
@@ -99,11 +97,21 @@ async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
   async function each(step: Exclude<keyof Steps, 'inRestoredData'>): Promise<void> {
     for (const steps of all) await steps[step]?.();
   }
+  /** The release's automatic first backup suffices, unless it must contain a step's data. */
+  const fullBackup = (): Promise<unknown> =>
+    all.some((steps) => steps.beforeBackup)
+      ? installation.released('backup')
+      : waitFor(
+          'the first backup',
+          async () => Boolean((await status()).backup?.restorableUntil),
+          150_000,
+          250,
+        );
 
   await start(data, main);
   await healthy();
   await each('beforeBackup');
-  if (restores !== undefined) await installation.released('backup');
+  if (restores !== undefined) await fullBackup();
   await each('afterBackup');
   if (restores !== undefined) await installation.archived();
   await each('beforeStop');
@@ -126,12 +134,11 @@ async function upgradeFrom(release: Release, t: TestContext): Promise<void> {
   } else if (restores === 'stack') {
     env['BACKUP_REPOSITORY'] = '';
     await start(restored);
-    await healthy();
     await each('inRestoredStack');
   }
 }
 
 for (const [version, release] of Object.entries(RELEASES))
-  test(`opens what ${version} has stored`, requiring(release.commit), (t) =>
-    upgradeFrom(release, t),
+  test(`opens what ${version} has stored`, requiring(commitOf(version)), (t) =>
+    upgradeFrom(version, release, t),
   );

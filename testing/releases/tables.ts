@@ -1,19 +1,16 @@
 /* The users' own data: rows, table definitions, and the credentials that give access to them. */
 
 import assert from 'node:assert/strict';
-import { run } from '../../common/system/run.ts';
 import { value } from '../harness/replication.ts';
 import { connect, query, type StoredData } from './installation.ts';
 
 /** The API's rows, and the stored response of an idempotency key. */
-export const apiRows: StoredData = ({ checkout, data, released, post, rows }) => {
+export const apiRows: StoredData = ({ released, post, rows }) => {
   let created: Awaited<ReturnType<typeof post>>;
   let before: Awaited<ReturnType<typeof rows>>;
   const count = 'SELECT COUNT(*) AS n FROM holdfast.property';
   return {
-    // Every release has this npm script, but 0.1.0 has no CLI.
-    beforeBackup: () =>
-      run(['npm', 'run', 'seed', '--', '--rows', '150', '--data', data], { cwd: checkout }),
+    beforeBackup: () => released('seed', '--rows', '150'),
     async afterBackup() {
       created = await post('1 Größe Street');
       assert.equal(created.status, 201);
@@ -37,7 +34,7 @@ const VISITS = "SELECT GROUP_CONCAT(my_row_id, ' ', page ORDER BY my_row_id) FRO
  * The column `my_row_id`, which 0.3.0 added to each table without a primary key, the GTID tags of
  * its gateway, and a database that the settings declare beside one that the CLI created.
  */
-export const generatedKeys: StoredData = ({ released, today }) => {
+export const generatedKeys: StoredData = ({ released, today, healthy }) => {
   let uri: string;
   return {
     async beforeBackup() {
@@ -62,6 +59,7 @@ export const generatedKeys: StoredData = ({ released, today }) => {
       assert.equal(await value(app, VISITS), '1 home,2 cart,3 pay,4 done');
     },
     async inRestoredStack() {
+      await healthy();
       await query(uri, "INSERT INTO visit VALUES ('back')");
       assert.equal(await query(uri, VISITS), '1 home,2 cart,3 back');
       assert.equal(await query(uri, 'SELECT SUM(my_row_id) FROM late'), '3');
