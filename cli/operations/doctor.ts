@@ -1,4 +1,5 @@
-import { loadSettings, printWarnings, type Sources } from '../../common/config/load.ts';
+import { loadSettings, type Sources } from '../../common/config/load.ts';
+import { printWarnings } from '../../common/config/warnings.ts';
 import { withTarget } from '../../common/errors/hints.ts';
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { passes } from '../../platform/doctor/finding.ts';

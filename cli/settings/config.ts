@@ -1,6 +1,7 @@
 import { printable } from '../../common/config/describe.ts';
-import { loadSettings, printWarnings, type Sources } from '../../common/config/load.ts';
+import { loadSettings, type Sources } from '../../common/config/load.ts';
 import { isTree } from '../../common/config/tree.ts';
+import { printWarnings } from '../../common/config/warnings.ts';
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { loadLocalConfig } from '../../platform/local/stack/config.ts';
 import { withScaledCounts } from '../../platform/local/stack/scaled-counts.ts';

@@ -177,5 +177,3 @@ export function loadSettings(platform: Platform, sources: Sources = {}): Loaded 
   );
   return { ...resolved, file: fromFile && file, warnings: [...warnings, ...resolved.warnings] };
 }
-
-export { printWarnings } from './warnings.ts';

@@ -134,7 +134,7 @@ const redis = section({
   maxMemoryMiB: integer(64, [8, MAX_MIB], {
     description: 'Maximum size of the cache on each server, MiB.',
   }),
-  storage: storage('64Mi', 'a Redis pod, which only releases up to 0.2.0 use'),
+  storage: storage('64Mi', 'a Redis pod, which stores nothing on it'),
   resources: resources('a Redis container', '50m', '192Mi'),
   sentinelResources: resources('a Sentinel container', '20m', '64Mi'),
 });

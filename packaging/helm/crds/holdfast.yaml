@@ -313,7 +313,7 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                       properties:
                         size:
-                          description: 'Initial size of the volume for a Redis pod, which only releases up to 0.2.0 use. Immutable after the first kubectl apply. Default: "64Mi".'
+                          description: 'Initial size of the volume for a Redis pod, which stores nothing on it. Immutable after the first kubectl apply. Default: "64Mi".'
                           x-kubernetes-preserve-unknown-fields: true
                         class:
                           description: "Its StorageClass; empty for the cluster's default. Immutable after the first kubectl apply. Default: \"\"."
