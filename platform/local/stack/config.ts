@@ -1,13 +1,9 @@
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { ConfigError } from '../../../common/config/environment.ts';
-import {
-  loadSettings,
-  printWarnings,
-  type Loaded,
-  type Sources,
-} from '../../../common/config/load.ts';
+import { loadSettings, type Loaded, type Sources } from '../../../common/config/load.ts';
 import { countsOf, type Counts } from '../../../common/config/sections/counts.ts';
+import { printWarnings } from '../../../common/config/warnings.ts';
 import type { CacheLayer } from '../../../common/names.ts';
 import { pathFrom } from '../../../common/terminal/command.ts';
 import {
