@@ -207,18 +207,16 @@ export const replicasBehind = (forMs: number): Fault =>
  * @param act `promoted` waits for the promotion earlier, while `act` still holds another fault
  */
 export const primaryFault = (
-  act: (
-    stage: Stage,
-    steps: Steps,
-    victim: Victim,
-    promoted: () => Promise<string>,
-  ) => Promise<void>,
+  act: (stage: Stage, steps: Steps, victim: Victim, promoted: () => Promise<void>) => Promise<void>,
 ): Fault =>
   inSteps(async (stage, steps) => {
     const victim = await primary(stage);
     const epoch = await epochOf(stage);
-    await act(stage, steps, victim, () => promotedAfter(stage, epoch));
-    steps.saw(await promotedAfter(stage, epoch));
+    let promotion: Promise<void> | undefined;
+    const promoted = (): Promise<void> =>
+      (promotion ??= promotedAfter(stage, epoch).then((text) => steps.saw(text)));
+    await act(stage, steps, victim, promoted);
+    await promoted();
     steps.saw(await restarted(stage, victim));
   });
 
