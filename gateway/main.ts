@@ -27,7 +27,7 @@ import { sessionsEndpoint } from './listing/endpoint.ts';
 import { POOL_SIZE } from './members/primary.ts';
 import { Topologies } from './members/topologies.ts';
 import { createMetrics } from './monitoring/metrics.ts';
-import { statusServer } from './monitoring/status-server.ts';
+import { gatewayStatusServer } from './monitoring/status-server.ts';
 import { selfTestRoutes } from './self-test.ts';
 import { LiveSettings } from './settings.ts';
 
@@ -80,7 +80,7 @@ async function main(): Promise<void> {
     closeIdleClients: (which) => gateway.closeIdleClients(which),
   });
   const sessions = sessionsEndpoint(gateway, settings, log);
-  const status = statusServer(metrics.registry, settings, selfTest, {
+  const status = gatewayStatusServer(metrics.registry, settings, selfTest, {
     sessions,
     failovers: () => gateway.failovers(),
     certificate: () => ({ chain: tls?.chain ?? '' }),

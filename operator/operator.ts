@@ -6,7 +6,14 @@ import { expiryViews } from '../common/expiry/expiry.ts';
 import type { HistoryEntry } from '../common/history/entry.ts';
 import { encryptionBy } from '../common/mysql-client/connections/encryption.ts';
 import { USERS } from '../common/names.ts';
-import { statusServer, type Page } from '../common/system/status-server.ts';
+import {
+  commandRoutes,
+  jsonRoute,
+  metricsRoute,
+  probeRoute,
+  statusServer,
+  type Route,
+} from '../common/system/status-server.ts';
 import type { Context } from './act/context.ts';
 import { assemble } from './assemble.ts';
 import { commandsOf } from './commands.ts';
@@ -124,14 +131,13 @@ export function startOperator({ name, host, log, warmUpSeconds = 0 }: OperatorOp
   const { signal } = stopped;
   const hold = keepEventsRunning({ context, loop }, access, signal);
   const server = statusServer({
-    pages: pagesOf({ name, host }, metrics, { ...parts, hold }),
-    orders: {
+    ...pagesOf({ name, host }, metrics, { ...parts, hold }),
+    ...commandRoutes(operatorToken(passwords.operator), {
       ...commandsOf(context, loop, parts),
       [OPERATOR_API.kill]: killCommand(context, access),
       [OPERATOR_API.releaseEvents]: hold.release,
       [OPERATOR_API.locks]: locksCommand(platform.members, access),
-    },
-    token: operatorToken(passwords.operator),
+    }),
   });
   diagnostics.start(access, signal);
   const hasSpace = (member: string): boolean => diagnostics.hasSpace(member);
@@ -190,19 +196,18 @@ function pagesOf(
   { name, host }: Pick<OperatorOptions, 'name' | 'host'>,
   metrics: Metrics,
   parts: Dependencies & { readonly hold: EventHold },
-): Readonly<Record<string, Page>> {
+): Readonly<Record<string, Route>> {
   const { context, loop, diagnostics, expiry, hold } = parts;
-  const status = (): string =>
-    JSON.stringify({
-      ...statusOf(name, context, loop, (members) => diagnostics.diagnose(members)),
-      expiries: expiryViews(expiry.expiries, Date.now()),
-      comparison: comparisonView(parts),
-      ...(hold.isHeld() && { eventsHeld: true }),
-      ...host.status?.(),
-    });
+  const status = (): object => ({
+    ...statusOf(name, context, loop, (members) => diagnostics.diagnose(members)),
+    expiries: expiryViews(expiry.expiries, Date.now()),
+    comparison: comparisonView(parts),
+    ...(hold.isHeld() && { eventsHeld: true }),
+    ...host.status?.(),
+  });
   return {
-    '/healthz': { type: 'text/plain', body: () => 'ok\n' },
-    '/status': { type: 'application/json', body: status },
-    '/metrics': { type: 'text/plain; version=0.0.4', body: metrics.page },
+    '/healthz': probeRoute(),
+    '/status': jsonRoute(status),
+    '/metrics': metricsRoute(metrics.page),
   };
 }

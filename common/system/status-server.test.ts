@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { connect, type AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
 import { RequestError } from '../errors/api-error.ts';
-import { statusServer } from './status-server.ts';
+import { commandRoutes, jsonRoute, statusServer } from './status-server.ts';
 
 const received: unknown[] = [];
 const server = statusServer({
-  pages: { '/status': { type: 'application/json', body: () => '{"fine":true}' } },
-  orders: {
+  '/status': jsonRoute(() => ({ fine: true })),
+  ...commandRoutes('secret', {
     '/pause': (body) => {
       received.push(body);
       return Promise.resolve({ text: 'paused' });
@@ -16,8 +16,7 @@ const server = statusServer({
     '/switchover': () =>
       Promise.reject(new RequestError('NO_PRIMARY', 'There is no primary to switch from.')),
     '/kill': () => Promise.reject(new Error('Connection lost.')),
-  },
-  token: 'secret',
+  }),
 });
 let base = '';
 before(async () => {

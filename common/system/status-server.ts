@@ -2,11 +2,8 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { API_ERRORS, RequestError } from '../errors/api-error.ts';
 
-/** The handler of a GET endpoint. */
-export interface Page {
-  readonly type: string;
-  readonly body: () => string | Promise<string>;
-}
+/** Responds to the requests for one path. An error becomes a JSON response with its code. */
+export type Route = (request: IncomingMessage, response: ServerResponse) => unknown;
 
 /** The response to a command: a human-readable `text`, and optional fields for programs. */
 export type JsonResponse = { readonly text: string } & Readonly<Record<string, unknown>>;
@@ -18,67 +15,87 @@ export type JsonResponse = { readonly text: string } & Readonly<Record<string, u
  */
 export type Order = (body: unknown) => Promise<JsonResponse>;
 
-/** The endpoints and credentials of {@link statusServer}. */
-export interface StatusServerOptions {
-  /** GET endpoints, keyed by path, such as `/status`. */
-  readonly pages: Readonly<Record<string, Page>>;
-  /** Commands, keyed by path. They accept only POST. */
-  readonly orders: Readonly<Record<string, Order>>;
-  /** The token that commands require, as `authorization: Bearer TOKEN`. */
-  readonly token: string;
-}
+type Routes = Readonly<Record<string, Route>>;
 
 const BODY_LIMIT = 10_000;
 
-/** Creates the HTTP server for the status, metrics and commands. */
-export function statusServer(options: StatusServerOptions): Server {
-  return createServer((request, response) => void respond(options, request, response));
-}
+/**
+ * Creates the HTTP server with which a program serves its health, status, metrics and commands. It
+ * does not use Koa, whose memory most of these programs cannot spare.
+ * @param routes keyed by path, such as `/status`
+ */
+export const statusServer = (routes: Routes): Server =>
+  createServer((request, response) => void respond(routes, request, response));
 
 async function respond(
-  options: StatusServerOptions,
+  routes: Routes,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   // Split the string instead of calling `new URL()`, which throws for some paths, such as //, and
   // would crash this process.
   const [path = '/'] = (request.url ?? '/').split('?', 1);
-  const page = Object.hasOwn(options.pages, path) ? options.pages[path] : undefined;
   try {
-    if (page !== undefined && request.method === 'GET') {
-      const body = await page.body();
-      response.writeHead(200, { 'content-type': page.type }).end(body);
-      return;
-    }
-    sendJson(response, 200, { ok: true, ...(await runCommand(options, path, request)) });
+    if (!Object.hasOwn(routes, path))
+      throw new RequestError(
+        'NOT_FOUND',
+        `Unknown path. Valid paths: ${Object.keys(routes).join(', ')}.`,
+      );
+    await routes[path]?.(request, response);
   } catch (error) {
     const code = error instanceof RequestError ? error.code : 'OPERATION_FAILED';
     const [status] = API_ERRORS[code];
-    sendJson(response, status, { ok: false, code, text: (error as Error).message });
+    if (response.headersSent) response.destroy();
+    else sendJson(response, status, { ok: false, code, text: (error as Error).message });
   }
 }
 
-async function runCommand(
-  { pages, orders, token }: StatusServerOptions,
-  path: string,
-  request: IncomingMessage,
-): Promise<JsonResponse> {
-  const order = Object.hasOwn(orders, path) ? orders[path] : undefined;
-  if (order === undefined) {
-    throw new RequestError(
-      'NOT_FOUND',
-      `Unknown path. Valid paths: ${[...Object.keys(pages), ...Object.keys(orders)].join(', ')}.`,
-    );
-  }
-  if (request.method !== 'POST')
-    throw new RequestError('METHOD_NOT_ALLOWED', `${path} accepts only POST requests.`);
-  if (!isSame(request.headers.authorization ?? '', `Bearer ${token}`)) {
+export const jsonRoute =
+  (value: (request: IncomingMessage) => unknown): Route =>
+  async (request, response) =>
+    sendJson(response, 200, await value(request));
+
+/** @param page renders the metrics in Prometheus's text format */
+export const metricsRoute =
+  (page: () => Promise<string>): Route =>
+  async (_, response) => {
+    const body = await page();
+    response
+      .writeHead(200, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' })
+      .end(body);
+  };
+
+/** @param problem why the probe fails, if it does */
+export const probeRoute =
+  (problem: () => string | undefined = () => undefined): Route =>
+  (_, response) => {
+    const text = problem();
+    response.writeHead(text === undefined ? 200 : 503, { 'content-type': 'text/plain' });
+    response.end(`${text ?? 'ok'}\n`);
+  };
+
+/** @param token required as `authorization: Bearer TOKEN` */
+export const commandRoutes = (token: string, commands: Readonly<Record<string, Order>>): Routes =>
+  Object.fromEntries(
+    Object.entries(commands).map(([path, command]) => [
+      path,
+      jsonRoute(async (request) => {
+        authorize(request, token);
+        return { ok: true, ...(await command(await readJson(request))) };
+      }),
+    ]),
+  );
+
+/** @throws RequestError unless the request is a POST with the bearer token */
+export function authorize({ method, headers }: IncomingMessage, token: string): void {
+  if (method !== 'POST')
+    throw new RequestError('METHOD_NOT_ALLOWED', 'This path accepts only POST requests.');
+  if (!isSame(headers.authorization ?? '', `Bearer ${token}`)) {
     throw new RequestError(
       'UNAUTHORIZED',
       'The bearer token is missing or wrong. Use the holdfast CLI, which sends it.',
     );
   }
-  return order(await readJson(request));
 }
 
 /** Compares two strings in constant time. */
@@ -106,10 +123,6 @@ async function readJson(request: IncomingMessage): Promise<unknown> {
   }
 }
 
-function sendJson(
-  response: ServerResponse,
-  status: number,
-  body: Readonly<Record<string, unknown>>,
-): void {
+function sendJson(response: ServerResponse, status: number, body: unknown): void {
   response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
 }

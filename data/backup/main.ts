@@ -22,7 +22,13 @@ import { BACKUP_API, operatorToken } from '../../common/deployment/operator-api.
 import { encryptionBy } from '../../common/mysql-client/connections/encryption.ts';
 import { backupPrograms } from '../../common/servers/programs/installed.ts';
 import { LogOutput } from '../../common/system/log-output.ts';
-import { statusServer } from '../../common/system/status-server.ts';
+import {
+  commandRoutes,
+  jsonRoute,
+  metricsRoute,
+  probeRoute,
+  statusServer,
+} from '../../common/system/status-server.ts';
 import { Archiver } from './archiver.ts';
 import { type BackupConfig, backupConfig } from './config.ts';
 import { backupMetrics } from './metrics.ts';
@@ -53,17 +59,16 @@ async function main(config: BackupConfig): Promise<void> {
     log: (code, text) => log.info({ code }, text),
   });
   const metrics = backupMetrics(() => archiver.status);
-  const pages = {
-    '/healthz': { type: 'text/plain', body: () => 'ok\n' },
-    '/status': { type: 'application/json', body: () => JSON.stringify(archiver.status) },
-    '/metrics': { type: metrics.contentType, body: () => metrics.metrics() },
-  };
-  const orders = {
-    [BACKUP_API.copy]: async () => ({ text: await archiver.copy() }),
-    [BACKUP_API.adopt]: async () => ({ text: await archiver.adopt() }),
-    [BACKUP_API.upload]: () => archiver.upload(true).then(() => ({ text: 'uploaded' })),
-  };
-  const server = statusServer({ pages, orders, token: operatorToken(replication) });
+  const server = statusServer({
+    '/healthz': probeRoute(),
+    '/status': jsonRoute(() => archiver.status),
+    '/metrics': metricsRoute(() => metrics.metrics()),
+    ...commandRoutes(operatorToken(replication), {
+      [BACKUP_API.copy]: async () => ({ text: await archiver.copy() }),
+      [BACKUP_API.adopt]: async () => ({ text: await archiver.adopt() }),
+      [BACKUP_API.upload]: () => archiver.upload(true).then(() => ({ text: 'uploaded' })),
+    }),
+  });
   server.listen(config.port, config.host);
   await once(server, 'listening');
   await reconcileWorkReserve(directory);

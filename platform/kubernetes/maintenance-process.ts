@@ -1,3 +1,6 @@
+import { readConfig, text } from '../../common/config/environment.ts';
+import { DECLARED_PATH, type DeclaredStatus } from '../../common/deployment/custom-resource.ts';
+import { PORTS } from '../../common/deployment/kubernetes.ts';
 /*
  * The main program of the `maintenance` Deployment. It is safe to kill at any time.
  *
@@ -6,13 +9,11 @@
  * (installation/secret-loops.ts), and supervises the follower of a migration (data/migrate/). At rest, these loops
  * sleep until an object changes (installation/watches.ts).
  */
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { readConfig, text } from '../../common/config/environment.ts';
-import { DECLARED_PATH, type DeclaredStatus } from '../../common/deployment/custom-resource.ts';
-import { PORTS } from '../../common/deployment/kubernetes.ts';
+import { RequestError } from '../../common/errors/api-error.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
+import { jsonRoute, metricsRoute, statusServer } from '../../common/system/status-server.ts';
 import { print } from '../../common/terminal/command.ts';
-import { sendMetrics } from '../../data/migrate/process/metrics.ts';
+import { migrationMetrics } from '../../data/migrate/process/metrics.ts';
 import { FollowerSupervisor } from '../../data/migrate/process/supervisor.ts';
 import { OPERATIONS } from '../maintenance/operations.ts';
 import { Reconciler } from '../maintenance/reconciler.ts';
@@ -35,19 +36,17 @@ const watches = new Watches(client.api, print, stop.signal);
 const follower = new FollowerSupervisor(loginStore(watches.readsOf(client)), PORTS.follower);
 let pending = pendingWithoutLease;
 
-async function respond({ url, socket }: IncomingMessage, response: ServerResponse): Promise<void> {
-  // /status is served only inside the pod: its errors can quote SQL from the migration source,
-  // which metrics clients must not see.
-  const isInPod = socket.remoteAddress === socket.localAddress;
-  if (url === '/metrics') await sendMetrics(response, await follower.report());
-  else if (url === DECLARED_PATH)
-    response
-      .setHeader('content-type', 'application/json')
-      .end(JSON.stringify({ pending: pending() } satisfies DeclaredStatus));
-  else if (url === '/status' && isInPod)
-    response.end(JSON.stringify({ migration: await follower.report() }));
-  else response.writeHead(404).end();
-}
+const server = statusServer({
+  // The follower's parent serves its metrics, so that they are available when the follower is down.
+  '/metrics': metricsRoute(async () => await migrationMetrics(await follower.report()).metrics()),
+  [DECLARED_PATH]: jsonRoute((): DeclaredStatus => ({ pending: pending() })),
+  '/status': jsonRoute(async ({ socket }) => {
+    // Errors can quote SQL from the migration source, which metrics clients must not see.
+    if (socket.remoteAddress !== socket.localAddress)
+      throw new RequestError('NOT_FOUND', 'This path is served only inside the pod.');
+    return { migration: await follower.report() };
+  }),
+});
 
 function lead(term: Kube, signal: AbortSignal): void {
   print('This pod is the active reconciler.');
@@ -70,7 +69,7 @@ function lead(term: Kube, signal: AbortSignal): void {
   }).run();
 }
 
-createServer((request, response) => void respond(request, response)).listen(PORTS.maintenance);
+server.listen(PORTS.maintenance);
 process.once('SIGTERM', () => stop.abort());
 await new Leadership(client, print).run(lead, stop.signal);
 process.exit(0);

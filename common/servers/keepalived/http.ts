@@ -1,6 +1,7 @@
 import { once } from 'node:events';
-import { createServer, type Server } from 'node:http';
+import type { Server } from 'node:http';
 import { Gauge, Registry } from 'prom-client';
+import { jsonRoute, metricsRoute, probeRoute, statusServer } from '../../system/status-server.ts';
 import type { AgentStatus } from './status.ts';
 
 /** The Prometheus metrics of the agent that controls keepalived on one node. */
@@ -32,17 +33,11 @@ export async function serveStatus(
   status: () => AgentStatus,
 ): Promise<Server> {
   const metrics = virtualIpMetrics(status);
-  const respond = async (path: string): Promise<readonly [number, string, string]> => {
-    if (path === '/status') return [200, 'application/json', `${JSON.stringify(status())}\n`];
-    if (path === '/metrics') return [200, metrics.contentType, await metrics.metrics()];
-    if (path === '/readyz' && status().state === 'fault') return [503, 'text/plain', 'fault\n'];
-    if (path === '/healthz' || path === '/readyz') return [200, 'text/plain', 'ok\n'];
-    return [404, 'text/plain', 'Expected /status, /metrics, /healthz or /readyz.\n'];
-  };
-  const server = createServer(({ url = '' }, response) => {
-    void respond(url.replace(/\?.*/, '')).then(([code, type, body]) =>
-      response.writeHead(code, { 'content-type': type }).end(body),
-    );
+  const server = statusServer({
+    '/status': jsonRoute(status),
+    '/metrics': metricsRoute(() => metrics.metrics()),
+    '/healthz': probeRoute(),
+    '/readyz': probeRoute(() => (status().state === 'fault' ? 'fault' : undefined)),
   });
   await once(server.listen(listen), 'listening');
   return server;

@@ -15,7 +15,7 @@
  */
 
 import { once } from 'node:events';
-import { createServer as createHttpServer, type ServerResponse } from 'node:http';
+import type { ServerResponse } from 'node:http';
 import { createServer, type Server } from 'node:net';
 import { port, readConfig, textSetting, type Config } from '../../config/environment.ts';
 import { MEMBERS_SETTING } from '../../mysql/members.ts';
@@ -26,6 +26,7 @@ import {
   type SyncProxyReport,
 } from '../../mysql/sync-proxy.ts';
 import { LOOPBACK } from '../../names.ts';
+import { jsonRoute, probeRoute, statusServer } from '../../system/status-server.ts';
 import { forward } from './connection.ts';
 import { SyncFailures } from './failures.ts';
 import { SyncMonitor } from './monitor.ts';
@@ -108,18 +109,14 @@ async function main(config: Config<typeof SETTINGS>): Promise<void> {
     }),
   );
   let isStopping = false;
-  const status = createHttpServer(({ url }, response) => {
-    if (url === MYSQLD_EXIT.path) {
-      void reportExit(response, config);
-      return;
-    }
-    if (url === READINESS_PATH) {
+  const status = statusServer({
+    '/healthz': probeRoute(),
+    '/status': jsonRoute((): SyncProxyReport => ({ ...monitor.report(), isStopping })),
+    [READINESS_PATH]: (_, response) => {
       const readiness = readReadiness(config.readinessFile);
       response.writeHead(readiness === 'ready' ? 200 : 503).end(`${readiness}\n`);
-      return;
-    }
-    const report: SyncProxyReport = { ...monitor.report(), isStopping };
-    response.setHeader('content-type', 'application/json').end(JSON.stringify(report));
+    },
+    [MYSQLD_EXIT.path]: (_, response) => reportExit(response, config),
   });
   await listen(status, config.host, config.port);
   log('info', `sync proxy of ${member} started`);

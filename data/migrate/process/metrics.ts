@@ -1,4 +1,3 @@
-import type { ServerResponse } from 'node:http';
 import { Gauge, Registry } from 'prom-client';
 import type { Report } from './supervisor.ts';
 
@@ -40,14 +39,4 @@ export function migrationMetrics(report: Report): Registry {
   gauge('copied_bytes', 'Bytes copied so far. Absent after the copy', copy?.bytes);
   gauge('estimated_bytes', 'Estimated size of that copy', copy?.estimatedBytes);
   return registry;
-}
-
-/**
- * Serves the metrics from the follower's parent process, so that they are available when the
- * follower is down.
- */
-export async function sendMetrics(response: ServerResponse, report: Report): Promise<void> {
-  const registry = migrationMetrics(report);
-  const text = await registry.metrics();
-  response.writeHead(200, { 'content-type': registry.contentType }).end(text);
 }

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
 import { LOOPBACK } from '../../../common/names.ts';
+import { jsonRoute, statusServer } from '../../../common/system/status-server.ts';
 import { print } from '../../../common/terminal/command.ts';
 import { runFollower } from '../follower.ts';
 import { clusterServer, type Server } from '../server.ts';
@@ -16,7 +16,7 @@ export async function serveFollower(
   port: number,
 ): Promise<void> {
   let status: MigrationStatus | undefined;
-  const server = createServer((_, response) => response.end(JSON.stringify(status ?? null)));
+  const server = statusServer({ '/status': jsonRoute(() => status ?? null) });
   await once(server.listen(port, LOOPBACK), 'listening');
   await runFollower({
     assignment,

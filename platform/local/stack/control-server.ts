@@ -1,12 +1,18 @@
-import { timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { Server } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { ConfigError } from '../../../common/config/environment.ts';
 import type { Store, Versioned } from '../../../common/deployment/store.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import type { MysqlPrograms } from '../../../common/servers/programs/installed.ts';
+import {
+  authorize,
+  jsonRoute,
+  metricsRoute,
+  statusServer,
+  type Route,
+} from '../../../common/system/status-server.ts';
 import { UsageError } from '../../../common/terminal/command.ts';
 import type { Report } from '../../../data/migrate/process/supervisor.ts';
 import type { Logins } from '../../../data/migrate/state.ts';
@@ -35,20 +41,6 @@ export interface Control {
   readonly writeLogins: Store<Logins>['write'];
 }
 
-const CHANGES = ['POST /reload', 'POST /upgrade', 'POST /operation', 'POST /migration'];
-
-function reply(response: ServerResponse, status: number, body: object): void {
-  response
-    .writeHead(status, { 'content-type': 'application/json' })
-    .end(`${JSON.stringify(body)}\n`);
-}
-
-function isAuthorized({ headers }: IncomingMessage, token: string): boolean {
-  const given = Buffer.from(headers.authorization ?? '');
-  const expected = Buffer.from(`Bearer ${token}`);
-  return given.length === expected.length && timingSafeEqual(given, expected);
-}
-
 function failureOf(error: unknown): ReloadReport {
   const { message } = error as Error;
   if (error instanceof ConfigError)
@@ -59,58 +51,52 @@ function failureOf(error: unknown): ReloadReport {
   };
 }
 
-async function respond(
-  request: IncomingMessage,
-  response: ServerResponse,
-  control: Control,
-): Promise<void> {
-  const route = `${request.method} ${request.url}`;
-  if (route === 'GET /status') return reply(response, 200, await control.status());
-  if (route === 'GET /metrics') {
-    const { sendMetrics } = await import('../../../data/migrate/process/metrics.ts');
-    return await sendMetrics(response, await control.migration());
-  }
-  if (!CHANGES.includes(route))
-    return reply(response, 404, {
-      detail: `Expected GET /status, GET /metrics, ${CHANGES.join(', ')}.`,
-    });
-  if (!isAuthorized(request, control.token()))
-    return reply(response, 401, { detail: 'The token is missing or invalid.' });
-  const body = (await json(request)) as object;
-  response.writeHead(200, { 'content-type': 'application/x-ndjson' });
-  // Streams progress to the client. The requested operation continues even if the client
-  // disconnects.
-  const send = (report: ReloadReport): void => void response.write(`${JSON.stringify(report)}\n`);
-  const change = async (): Promise<string> => {
-    if (route === 'POST /upgrade') {
-      await control.checkUpgrade((body as { check: MysqlPrograms }).check);
+type Change<Body> = (body: Body, send: (report: ReloadReport) => void) => Promise<string>;
+
+function routesOf(control: Control): Readonly<Record<string, Route>> {
+  // Streams progress to the client. The change continues even if the client disconnects.
+  const changeRoute =
+    <Body>(change: Change<Body>): Route =>
+    async (request, response) => {
+      authorize(request, control.token());
+      const body = (await json(request)) as Body;
+      response.writeHead(200, { 'content-type': 'application/x-ndjson' });
+      const send = (report: ReloadReport): void =>
+        void response.write(`${JSON.stringify(report)}\n`);
+      try {
+        send({ done: await change(body, send) });
+      } catch (error) {
+        send(failureOf(error));
+      }
+      response.end();
+    };
+  return {
+    '/status': jsonRoute(() => control.status()),
+    '/metrics': metricsRoute(async () => {
+      const { migrationMetrics } = await import('../../../data/migrate/process/metrics.ts');
+      return await migrationMetrics(await control.migration()).metrics();
+    }),
+    '/reload': changeRoute<ReloadRequest>((body, send) => control.reload(body, send)),
+    '/upgrade': changeRoute<{ readonly check: MysqlPrograms }>(async ({ check }) => {
+      await control.checkUpgrade(check);
       return 'Checked.';
-    }
-    if (route === 'POST /operation') {
-      const { value, version } = body as Versioned<OperationRecord>;
-      return (await control.writeRecord(value, version)) ? 'written' : 'conflict';
-    }
-    if (route === 'POST /migration') {
-      const { value, version } = body as Versioned<Logins>;
-      return (await control.writeLogins(value, version)) ? 'written' : 'conflict';
-    }
-    return await control.reload(body as ReloadRequest, send);
+    }),
+    '/operation': changeRoute<Versioned<OperationRecord>>(async ({ value, version }) =>
+      (await control.writeRecord(value, version)) ? 'written' : 'conflict',
+    ),
+    '/migration': changeRoute<Versioned<Logins>>(async ({ value, version }) =>
+      (await control.writeLogins(value, version)) ? 'written' : 'conflict',
+    ),
   };
-  send(await change().then((done) => ({ done }), failureOf));
-  response.end();
 }
 
 /**
- * Serves `GET /status`, `GET /metrics` and the {@link CHANGES} on loopback.
+ * Serves the control API on loopback.
  * @param port also acts as a lock, so that only one supervisor runs for each base port
  * @throws Problem when the port is in use
  */
 export async function serveControl(port: number, control: Control): Promise<Server> {
-  const server = createServer((request, response) => {
-    respond(request, response, control).catch(({ message }: Error) =>
-      reply(response, 500, { detail: message }),
-    );
-  });
+  const server = statusServer(routesOf(control));
   server.listen({ port, host: LOOPBACK, exclusive: true });
   try {
     await once(server, 'listening');
