@@ -85,7 +85,7 @@ const takeover = (from: string): Promise<unknown> =>
 
 async function startScenario(scenario: Scenario): Promise<void> {
   const [response] = await Promise.all([
-    page.waitForResponse('**/order'),
+    page.waitForResponse('**/command'),
     page.click(`[data-scenario=${scenario}]`),
   ]);
   assert.equal(response.status(), 204);
@@ -302,11 +302,11 @@ test(
     );
     const key = stack.dashboardLink.split('#key=')[1] ?? '';
     const body = JSON.stringify({ do: 'load', load: 'gentle' });
-    const order = async (headers: Record<string, string>): Promise<number> =>
-      (await fetch(`${stack.dashboardUrl}order`, { method: 'POST', headers, body })).status;
-    assert.equal(await order({ 'x-holdfast-key': key }), 204);
-    assert.equal(await order({}), 403);
-    assert.equal(await order({ 'x-holdfast-key': key, origin: 'https://evil.example' }), 403);
+    const submit = async (headers: Record<string, string>): Promise<number> =>
+      (await fetch(`${stack.dashboardUrl}command`, { method: 'POST', headers, body })).status;
+    assert.equal(await submit({ 'x-holdfast-key': key }), 204);
+    assert.equal(await submit({}), 403);
+    assert.equal(await submit({ 'x-holdfast-key': key, origin: 'https://evil.example' }), 403);
   },
 );
 

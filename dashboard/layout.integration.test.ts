@@ -187,7 +187,7 @@ test(
     await page.waitForSelector('#timeline text:text("IP → nginx-1")');
     await assertNoOverlap(page, 'virtual-ip');
 
-    await Promise.all([page.waitForResponse('**/order'), page.click('#edge-resume')]);
+    await Promise.all([page.waitForResponse('**/command'), page.click('#edge-resume')]);
     assert.deepEqual(scene.orders, [
       { do: 'story', story: 'edge-pause' },
       { do: 'back', part: 'nginx-0' },
@@ -230,7 +230,7 @@ test(
     await ask();
     assert.deepEqual(installation.done, []);
     await assertNoViolations(page);
-    await Promise.all([page.waitForResponse('**/order'), page.click('button:text("Inject")')]);
+    await Promise.all([page.waitForResponse('**/command'), page.click('button:text("Inject")')]);
     assert.deepEqual(installation.done, ['shop kill redis-0']);
   },
 );

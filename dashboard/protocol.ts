@@ -1,6 +1,6 @@
 /**
  * The protocol between the dashboard's server and the browser. The browser renders a stream of
- * events (`DashboardEvent`) and sends commands (`Order`). Free text is optional everywhere, because a
+ * events (`DashboardEvent`) and sends commands (`DashboardCommand`). Free text is optional everywhere, because a
  * viewer without the key gets only the fields that `server/access/public.ts` lists.
  */
 
@@ -250,7 +250,7 @@ type Content =
     };
 
 /** The command to inject one fault. */
-export interface FaultOrder extends OfShard {
+export interface FaultCommand extends OfShard {
   readonly do: Fault;
   readonly part: string;
   /**
@@ -262,8 +262,8 @@ export interface FaultOrder extends OfShard {
 }
 
 /** A command that the browser sends when a button is clicked. */
-export type Order =
-  | FaultOrder
+export type DashboardCommand =
+  | FaultCommand
   | ({ readonly do: 'back'; readonly part: string } & OfShard)
   | ({ readonly do: 'story'; readonly story: Scenario } & OfShard)
   | { readonly do: 'load'; readonly load: Load };

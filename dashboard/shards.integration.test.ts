@@ -46,13 +46,13 @@ const rowsOn = async (shard: number): Promise<number> =>
 
 /** Runs the load until shard 1 has rows. */
 async function load(): Promise<void> {
-  await visitor.order({ do: 'load', load: 'gentle' });
+  await visitor.submit({ do: 'load', load: 'gentle' });
   await waitFor('rows on shard 1', async () => (await rowsOn(1)) >= 20, WAIT_MS, POLL_MS);
 }
 
 /** Stops the test traffic, and waits until all rows that it wrote are verified and deleted. */
 async function finalVerdict() {
-  await visitor.order({ do: 'load', load: 'off' });
+  await visitor.submit({ do: 'load', load: 'off' });
   const isEmpty = async (): Promise<boolean> => (await rowsOn(0)) + (await rowsOn(1)) === 0;
   await waitFor('the checker to delete all rows', isEmpty, WAIT_MS, POLL_MS);
   const now = Date.now();
@@ -130,7 +130,7 @@ slowTest(
       [lost, twice, (await statusOf(0)).operator?.epoch],
       [0, 0, first.operator?.epoch],
     );
-    const refusal = await visitor.order({ do: 'kill', part: 'mysql-0', shard: 2 });
+    const refusal = await visitor.submit({ do: 'kill', part: 'mysql-0', shard: 2 });
     assert.equal(refusal, 'Shard 2 does not exist, or cannot be reached yet.');
   },
 );

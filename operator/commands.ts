@@ -1,7 +1,7 @@
 import { OPERATOR_API } from '../common/deployment/operator-api.ts';
 import { RequestError } from '../common/errors/api-error.ts';
 import { count, formatGtidSet } from '../common/gtid/set.ts';
-import type { JsonResponse, Order } from '../common/system/status-server.ts';
+import type { JsonResponse, CommandHandler } from '../common/system/status-server.ts';
 import type { Context } from './act/context.ts';
 import { finishPending, verify, type Comparing } from './compare/commands.ts';
 import { checkNotHeld, discard, keep, type DataCommand } from './data-commands.ts';
@@ -16,7 +16,7 @@ export const commandsOf = (
   context: Context,
   loop: ControlLoop,
   comparing?: Comparing,
-): Readonly<Record<string, Order>> => ({
+): Readonly<Record<string, CommandHandler>> => ({
   [OPERATOR_API.pause]: () => pause(context, loop),
   [OPERATOR_API.resume]: () => resume(context, loop),
   [OPERATOR_API.switchover]: async (body) => {

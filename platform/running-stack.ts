@@ -1,5 +1,5 @@
 import type { Counts, WantedCounts } from '../common/config/sections/counts.ts';
-import type { OperatorResponse, Order } from '../common/deployment/operator-api.ts';
+import type { OperatorResponse, OperatorCommand } from '../common/deployment/operator-api.ts';
 import type { Store } from '../common/deployment/store.ts';
 import type { History, HistoryQuery } from '../common/history/entry.ts';
 import type { Cluster } from '../data/import/cluster.ts';
@@ -29,7 +29,7 @@ export interface RunningStack {
    */
   readonly sessions: (shard?: number) => Promise<SessionsView>;
   /** @throws Problem with the operator's message if it refuses the command */
-  readonly sendToOperator: (order: Order) => Promise<OperatorResponse>;
+  readonly sendToOperator: (command: OperatorCommand) => Promise<OperatorResponse>;
   /**
    * Prints the last lines of a log, or all lines since a Unix time in milliseconds.
    * @returns the exit code

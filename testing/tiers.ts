@@ -1,5 +1,5 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, matchesGlob } from 'node:path';
 import { test, type TestContext, type TestOptions } from 'node:test';
 import { ROOT } from '../common/paths.ts';
 

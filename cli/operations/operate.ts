@@ -3,7 +3,7 @@ import {
   OPERATOR_API,
   type FailoverOffer,
   type OperatorResponse,
-  type Order,
+  type OperatorCommand,
 } from '../../common/deployment/operator-api.ts';
 import { withShard } from '../../common/errors/hints.ts';
 import { Problem } from '../../common/errors/problem.ts';
@@ -74,7 +74,7 @@ export async function mysql(where: Where, options: readonly string[]): Promise<n
 const show = ({ shard }: Where, { text }: { readonly text: string }): void =>
   print(printableLines(withShard(text, shard)));
 
-async function sendToOperator(where: Where, request: Order): Promise<number> {
+async function sendToOperator(where: Where, request: OperatorCommand): Promise<number> {
   show(where, await (await stackAt(where)).sendToOperator(request));
   return EXIT.ok;
 }

@@ -49,7 +49,7 @@ export const BACKUP_API = {
 } as const;
 
 /** A command to send to the operator. */
-export interface Order {
+export interface OperatorCommand {
   /** One of {@link OPERATOR_API}. */
   readonly path: string;
   readonly body?: unknown;

@@ -13,7 +13,7 @@ export type JsonResponse = { readonly text: string } & Readonly<Record<string, u
  * @param body the request's JSON; undefined when there is none
  * @throws Error when the command fails; the message is sent in the response
  */
-export type Order = (body: unknown) => Promise<JsonResponse>;
+export type CommandHandler = (body: unknown) => Promise<JsonResponse>;
 
 type Routes = Readonly<Record<string, Route>>;
 
@@ -75,7 +75,10 @@ export const probeRoute =
   };
 
 /** @param token required as `authorization: Bearer TOKEN` */
-export const commandRoutes = (token: string, commands: Readonly<Record<string, Order>>): Routes =>
+export const commandRoutes = (
+  token: string,
+  commands: Readonly<Record<string, CommandHandler>>,
+): Routes =>
   Object.fromEntries(
     Object.entries(commands).map(([path, command]) => [
       path,

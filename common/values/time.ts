@@ -41,7 +41,8 @@ export function parseTime(text: string, options: TimeOptions = {}): number {
     throw new RangeError('The order of day and month is ambiguous. Write the date as YYYY-MM-DD.');
   if (/^(?!(0?[1-9]|1[0-2]):).* [ap]m$/.test(clock ?? ''))
     throw new RangeError('The hour is out of range.');
-  const zone = zoneOf(name?.trim() || (options.zone === 'utc' ? 'utc' : undefined));
+  const zoneName = name?.trim() ?? '';
+  const zone = zoneOf(zoneName === '' ? options.zone : zoneName);
   const day = date === '' ? DateTime.now().setZone(zone) : parse(date, DATES);
   const formats = CLOCKS.map((format) => `yyyy-M-d ${format}`);
   const wall = parse(`${day.toISODate()} ${clock ?? '0:00'}`, formats);
@@ -83,7 +84,7 @@ function parse(text: string, formats: readonly string[]): DateTime {
 
 /** Zone names are refused, because abbreviations such as CST have several meanings. */
 function zoneOf(name: string | undefined): Zone {
-  if (name === undefined) return SystemZone.instance;
+  if (name === undefined || name === 'local') return SystemZone.instance;
   if (['z', 'utc', 'gmt'].includes(name)) return FixedOffsetZone.utcInstance;
   const [, sign, hours, minutes = '0'] =
     /^(?:utc|gmt)? ?([+-])(\d\d?)(?::?([0-5]\d))?(?: \(?[a-z]+\)?)?$/.exec(name) ?? [];

@@ -1,4 +1,10 @@
-import { canBeCut, type Details, type Fault, type Order, type Part } from '../protocol.ts';
+import {
+  canBeCut,
+  type Details,
+  type Fault,
+  type DashboardCommand,
+  type Part,
+} from '../protocol.ts';
 import { all, byId, escaped, fill, sign, write } from './elements.ts';
 import type { Received } from './received.ts';
 
@@ -8,15 +14,15 @@ let shown = '';
 let refreshing: ReturnType<typeof setInterval> | undefined;
 
 interface Button {
-  readonly order: Order['do'];
+  readonly command: DashboardCommand['do'];
   readonly part: string;
   readonly icon: string;
   readonly name: string;
   readonly how: string;
 }
 
-const button = ({ order, part, icon, name, how }: Button): string =>
-  `<li><button data-do="${order}" data-part="${part}">${sign(icon)}${name}` +
+const button = ({ command, part, icon, name, how }: Button): string =>
+  `<li><button data-do="${command}" data-part="${part}">${sign(icon)}${name}` +
   `<small>${how}</small></button></li>`;
 
 const BUTTONS: Readonly<Record<Fault, Pick<Button, 'icon' | 'name' | 'how'>>> = {
@@ -32,7 +38,7 @@ function buttonsFor(got: Received, chosen: Part): string {
   const { faults = [] } = got.offerFor(part);
   const lasting = chosen.fault;
   if (lasting !== undefined && faults.length > 0)
-    return button({ order: 'back', part, icon: 'healing', name: 'Recover it', how: lasting });
+    return button({ command: 'back', part, icon: 'healing', name: 'Recover it', how: lasting });
   const isPossible = (fault: Fault): boolean =>
     faults.includes(fault === 'pause' ? 'freeze' : fault) &&
     (fault !== 'pause' || (got.whole?.virtualIp !== undefined && part.startsWith('nginx'))) &&
@@ -41,7 +47,7 @@ function buttonsFor(got: Received, chosen: Part): string {
       (got.hello?.where === 'kubernetes' && part.startsWith('gateway')));
   return (Object.keys(BUTTONS) as Fault[])
     .filter(isPossible)
-    .map((fault) => button({ order: fault, part, ...BUTTONS[fault] }))
+    .map((fault) => button({ command: fault, part, ...BUTTONS[fault] }))
     .join('');
 }
 

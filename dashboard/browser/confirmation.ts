@@ -1,4 +1,4 @@
-import type { FaultOrder } from '../protocol.ts';
+import type { FaultCommand } from '../protocol.ts';
 import { byId, escaped, fill } from './elements.ts';
 
 const dialog = byId('confirmation') as HTMLDialogElement;
@@ -10,7 +10,7 @@ dialog.addEventListener('click', (event) => {
 });
 
 /** Shows the server's description of each fault, and resolves to whether the user confirms them. */
-export function confirm(faults: readonly FaultOrder[]): Promise<boolean> {
+export function confirm(faults: readonly FaultCommand[]): Promise<boolean> {
   // A click on Inject must not confirm faults that the user has not seen.
   if (dialog.open) return Promise.resolve(false);
   const items = faults.map(({ confirmed = '' }) => `<li>${escaped(confirmed)}</li>`);

@@ -3,7 +3,7 @@
  * of each kind (`received.ts`), draws them (`draw.ts`), and sends clicks as commands.
  */
 
-import type { Load, DashboardEvent, Details, Order, Scenario } from '../protocol.ts';
+import type { Load, DashboardEvent, Details, DashboardCommand, Scenario } from '../protocol.ts';
 import { offer } from './actions.ts';
 import { confirm } from './confirmation.ts';
 import { draw, refuse } from './draw.ts';
@@ -53,14 +53,14 @@ function frame(): void {
   drawNow();
 }
 
-const order = async (command: Order): Promise<void> => {
+const submit = async (command: DashboardCommand): Promise<void> => {
   // On Kubernetes, a command is as slow as kubectl, so show a progress message.
   const late = setTimeout(() => refuse('In progress…'), LATE_MS);
   const result = await send(command);
   clearTimeout(late);
   if (typeof result !== 'object') return refuse(result);
   refuse(undefined);
-  if (await confirm(result)) await Promise.all(result.map(order));
+  if (await confirm(result)) await Promise.all(result.map(submit));
 };
 
 function select(shard: number): void {
@@ -78,15 +78,15 @@ addEventListener('click', ({ target }) => {
   if (button.matches('.part'))
     return offer(got, button.id, (name) => read<Details>(`/part/${name}?shard=${shard}`));
   const where = shard === 0 ? {} : { shard };
-  if (scenario !== undefined) void order({ do: 'story', story: scenario as Scenario, ...where });
-  else void order({ do: action as 'kill', part, ...where });
+  if (scenario !== undefined) void submit({ do: 'story', story: scenario as Scenario, ...where });
+  else void submit({ do: action as 'kill', part, ...where });
   byId('actions').hidePopover();
   const isEdge = scenario === 'edge-pause' || /^(nginx|web)/.test(part);
   const scene = isEdge ? '#edges' : part.startsWith('gateway') ? '#gateways' : '.stores';
   if (isUpright()) all(scene)[0]?.scrollIntoView({ behavior: 'smooth' });
 });
 for (const input of loadInputs()) {
-  input.addEventListener('change', () => void order({ do: 'load', load: input.value as Load }));
+  input.addEventListener('change', () => void submit({ do: 'load', load: input.value as Load }));
 }
 
 followListings();

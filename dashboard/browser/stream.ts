@@ -1,4 +1,4 @@
-import type { DashboardEvent, FaultOrder, Order } from '../protocol.ts';
+import type { DashboardEvent, FaultCommand, DashboardCommand } from '../protocol.ts';
 
 /**
  * The stream is considered disconnected after this long without data, even if the browser reports
@@ -69,11 +69,13 @@ async function readOnce(onEvent: (news: DashboardEvent) => void): Promise<void> 
  * Sends a command to the server.
  * @returns undefined on success, an error message, or the faults that the user must confirm first
  */
-export async function send(order: Order): Promise<string | readonly FaultOrder[] | undefined> {
-  const body = JSON.stringify(order);
-  const response = await fetch('/order', { method: 'POST', headers, body }).catch(() => null);
+export async function send(
+  command: DashboardCommand,
+): Promise<string | readonly FaultCommand[] | undefined> {
+  const body = JSON.stringify(command);
+  const response = await fetch('/command', { method: 'POST', headers, body }).catch(() => null);
   if (response === null) return UNREACHABLE;
-  if (response.status === 428) return (await response.json()) as readonly FaultOrder[];
+  if (response.status === 428) return (await response.json()) as readonly FaultCommand[];
   return response.ok ? undefined : await response.text();
 }
 

@@ -1,4 +1,4 @@
-import type { Details, DashboardEvent, FaultOrder, Mode, Order } from '../protocol.ts';
+import type { Details, DashboardEvent, FaultCommand, Mode, DashboardCommand } from '../protocol.ts';
 import type { Records } from './records.ts';
 
 /** The dashboard's backend: a live stack or a recording. */
@@ -24,7 +24,9 @@ export interface Backend {
    * Executes a command.
    * @returns undefined on success, an error message, or the faults that the user must confirm first
    */
-  readonly obey: (order: Order) => Promise<string | readonly FaultOrder[] | undefined>;
+  readonly perform: (
+    command: DashboardCommand,
+  ) => Promise<string | readonly FaultCommand[] | undefined>;
   /**
    * Returns the details of a component.
    * @returns undefined for an unknown component

@@ -1,4 +1,4 @@
-import type { Fault, Load, Order, Scenario } from '../protocol.ts';
+import type { Fault, Load, DashboardCommand, Scenario } from '../protocol.ts';
 import { FAULTS } from '../words.ts';
 
 const LOADS: Readonly<Record<Load, true>> = { off: true, gentle: true, heavy: true };
@@ -18,7 +18,7 @@ const isKeyOf = <K extends string>(keys: Readonly<Record<K, unknown>>, key: unkn
  * Parses the body of a command.
  * @returns undefined if it is not a valid command
  */
-export function parseOrder(body: string): Order | undefined {
+export function parseCommand(body: string): DashboardCommand | undefined {
   let fields: Readonly<Record<string, unknown>> | null;
   try {
     fields = JSON.parse(body) as typeof fields;
@@ -33,5 +33,5 @@ export function parseOrder(body: string): Order | undefined {
         ? isKeyOf(SCENARIOS, story)
         : (action === 'back' || isKeyOf<Fault>(FAULTS, action)) && typeof part === 'string';
   const hasValidOptions = Number.isInteger(shard) && typeof confirmed === 'string';
-  return isValid && hasValidOptions ? (fields as unknown as Order) : undefined;
+  return isValid && hasValidOptions ? (fields as unknown as DashboardCommand) : undefined;
 }

@@ -1,4 +1,4 @@
-import type { DashboardEvent, FaultOrder, Mode, Order } from '../protocol.ts';
+import type { DashboardEvent, FaultCommand, Mode, DashboardCommand } from '../protocol.ts';
 import { Audience } from './access/audience.ts';
 import { READ_ONLY, readOnly } from './access/read-only.ts';
 import type { Backend } from './backend.ts';
@@ -79,8 +79,8 @@ export class LiveBackend implements Backend {
     };
   };
 
-  readonly obey: Backend['obey'] = (order) =>
-    this.#obey(order).catch((error: unknown) => (error as Error).message);
+  readonly perform: Backend['perform'] = (command) =>
+    this.#perform(command).catch((error: unknown) => (error as Error).message);
 
   readonly details: Backend['details'] = (part, shard) => this.#shards.details(part, shard);
 
@@ -94,18 +94,18 @@ export class LiveBackend implements Backend {
     this.#shards.rest();
   }
 
-  async #obey(order: Order): Promise<readonly FaultOrder[] | undefined> {
+  async #perform(command: DashboardCommand): Promise<readonly FaultCommand[] | undefined> {
     if (this.#testLoad === undefined) throw new Error(READ_ONLY);
-    if (order.do === 'load') {
-      this.#testLoad.choose(order.load);
+    if (command.do === 'load') {
+      this.#testLoad.choose(command.load);
       this.#tell(this.#load());
       return undefined;
     }
-    if (this.mode !== 'demo' && order.do !== 'back') {
-      const plan = this.#shards.plan(order);
-      if (order.do === 'story' || order.confirmed !== plan[0]?.confirmed) return plan;
+    if (this.mode !== 'demo' && command.do !== 'back') {
+      const plan = this.#shards.plan(command);
+      if (command.do === 'story' || command.confirmed !== plan[0]?.confirmed) return plan;
     }
-    await this.#shards.obey(order);
+    await this.#shards.perform(command);
     return undefined;
   }
 

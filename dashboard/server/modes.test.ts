@@ -40,8 +40,8 @@ test('a guarded dashboard injects a fault only with the confirmation of its targ
   await visitor.propose({ ...kill, confirmed, do: 'freeze' });
   await visitor.propose({ do: 'story', story: 'surprise' });
   assert.deepEqual(installation.done, []);
-  assert.equal(await visitor.order({ ...kill, confirmed }), '');
-  assert.equal(await visitor.order({ do: 'back', part: 'web-0' }), '');
+  assert.equal(await visitor.submit({ ...kill, confirmed }), '');
+  assert.equal(await visitor.submit({ do: 'back', part: 'web-0' }), '');
   assert.deepEqual(installation.done, ['shop-shard-1 kill mysql-0', 'shop back web-0']);
 });
 
@@ -65,7 +65,7 @@ test('the test load starts at once in a demonstration, and otherwise only on req
     (await visitor.heard('verdict', () => true, WAIT_MS)).problem?.split(':')[0] ?? '';
   assert.equal(await firstLoad((await visit(context, 'demo')).visitor), 'load gentle');
   const { visitor } = await visit(context, 'guarded');
-  assert.equal(await visitor.order({ do: 'load', load: 'heavy' }), '');
+  assert.equal(await visitor.submit({ do: 'load', load: 'heavy' }), '');
   assert.equal(await firstLoad(visitor), 'load heavy');
 });
 
@@ -79,7 +79,7 @@ test('a malformed command gets status 400', async (context) => {
     '{"do":"scale","part":"web-0"}',
     '{"do":"back","part":"web-0","shard":"1"}',
   ])
-    assert.equal((await visitor.request('POST', 'order', body)).status, 400, body);
+    assert.equal((await visitor.request('POST', 'command', body)).status, 400, body);
   assert.deepEqual(installation.done, []);
 });
 
@@ -92,7 +92,7 @@ test('without the key, no mode has commands, listings, details or test load', as
       await stranger.heard('status', ({ shard }) => shard === 1, WAIT_MS);
       for (const path of ['sessions', 'events', 'failovers', 'part/web-0'])
         assert.equal((await stranger.request('GET', path)).status, 403, path);
-      assert.match(await stranger.order({ do: 'kill', part: 'web-0' }), /needs the key/);
+      assert.match(await stranger.submit({ do: 'kill', part: 'web-0' }), /needs the key/);
       assert.equal((await stranger.heard('load', () => true, WAIT_MS)).load, 'off');
       stranger.leave();
     }

@@ -15,8 +15,8 @@ interface RecordingLine {
 type Listener = (news: DashboardEvent) => void;
 
 /** Handlers that refuse every command, because a recording is read-only. */
-const untouched = (why: string): Pick<Backend, 'obey' | 'details'> => ({
-  obey: () => Promise.resolve(why),
+const untouched = (why: string): Pick<Backend, 'perform' | 'details'> => ({
+  perform: () => Promise.resolve(why),
   details: () => Promise.resolve({ facts: [], log: [] }),
 });
 

@@ -40,7 +40,7 @@ export interface ShardOrder {
 }
 
 /** A command for the worker thread that runs the test clients. */
-export type LoadOrder =
+export type LoadCommand =
   | ShardOrder
   /** Sets the load. With `isFresh`, new clients start immediately even if the load is unchanged. */
   | { readonly kind: 'load'; readonly load: Load; readonly isFresh?: boolean }
@@ -142,13 +142,13 @@ export class TestLoad {
   begin(): void {
     this.#isWanted = true;
     if (this.#load !== 'off') this.#thread ??= this.#start();
-    this.#order({ kind: 'load', load: this.#load });
+    this.#post({ kind: 'load', load: this.#load });
   }
 
   /** Stops the clients immediately. The threads exit once all test rows are deleted. */
   end(): void {
     this.#isWanted = false;
-    this.#order({ kind: 'load', load: 'off' });
+    this.#post({ kind: 'load', load: 'off' });
   }
 
   /**
@@ -174,7 +174,7 @@ export class TestLoad {
     if (holder === null) return;
     const hasMoved = this.#holder !== null && holder !== this.#holder;
     this.#holder = holder;
-    if (hasMoved && this.#isWanted) this.#order({ kind: 'load', load: this.#load, isFresh: true });
+    if (hasMoved && this.#isWanted) this.#post({ kind: 'load', load: this.#load, isFresh: true });
   }
 
   /**
@@ -182,17 +182,17 @@ export class TestLoad {
    * that shard.
    */
   addShard(shard: number, access: ShardAccess): void {
-    const order = { kind: 'shard', shard, access } as const;
-    this.#shards.push(order);
-    this.#order(order);
+    const command = { kind: 'shard', shard, access } as const;
+    this.#shards.push(command);
+    this.#post(command);
   }
 
   edgeBroken(fault: EdgeFault): void {
-    this.#order({ kind: 'edge broken', fault });
+    this.#post({ kind: 'edge broken', fault });
   }
 
-  #order(order: LoadOrder): void {
-    this.#thread?.postMessage(order, []);
+  #post(command: LoadCommand): void {
+    this.#thread?.postMessage(command, []);
   }
 
   #take(report: LoadReport): void {
@@ -216,7 +216,7 @@ export class TestLoad {
 
   #start(): Worker {
     const thread = new Worker(this.#data.program, { workerData: this.#data });
-    for (const order of this.#shards) thread.postMessage(order, []);
+    for (const command of this.#shards) thread.postMessage(command, []);
     thread.on('message', (report: LoadReport) => {
       if (this.#isWanted) this.#take(report);
       else if (report.kind === 'verdict' && report.isIdle) void thread.terminate();

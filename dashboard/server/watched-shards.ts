@@ -2,8 +2,8 @@ import {
   isOfShard,
   type Details,
   type DashboardEvent,
-  type FaultOrder,
-  type Order,
+  type FaultCommand,
+  type DashboardCommand,
 } from '../protocol.ts';
 import type { Platform } from './platforms/platform.ts';
 import { actionsOf, type Action } from './scenarios.ts';
@@ -30,7 +30,7 @@ export interface ShardsOptions {
   readonly opened: (shard: number, access: ShardAccess) => void;
 }
 
-type FaultsOrder = FaultOrder | Extract<Order, { do: 'story' }>;
+type FaultsCommand = FaultCommand | Extract<DashboardCommand, { do: 'story' }>;
 
 /**
  * Watches shard 0, which also has the components that all shards share, and each further shard
@@ -70,11 +70,12 @@ export class WatchedShards {
   }
 
   /** Executes a command on the shard that it names. @throws Error with a message for the user */
-  async obey(order: Exclude<Order, { do: 'load' }>): Promise<void> {
-    const { shard = 0 } = order;
-    if (order.do === 'back') return await this.#homeOf(order.part, shard).bringBack(order.part);
+  async perform(command: Exclude<DashboardCommand, { do: 'load' }>): Promise<void> {
+    const { shard = 0 } = command;
+    if (command.do === 'back')
+      return await this.#homeOf(command.part, shard).bringBack(command.part);
     await Promise.all(
-      this.#actionsOf(order).map((action) => this.#homeOf(action.part, shard).strike(action)),
+      this.#actionsOf(command).map((action) => this.#homeOf(action.part, shard).strike(action)),
     );
   }
 
@@ -83,9 +84,9 @@ export class WatchedShards {
    * @returns the commands with the descriptions that confirm them
    * @throws Error with a message for the user
    */
-  plan(order: FaultsOrder): readonly FaultOrder[] {
-    const { shard = 0 } = order;
-    return this.#actionsOf(order).map(({ part, fault }) => {
+  plan(command: FaultsCommand): readonly FaultCommand[] {
+    const { shard = 0 } = command;
+    return this.#actionsOf(command).map(({ part, fault }) => {
       const confirmed = this.#homeOf(part, shard).describe({ part, fault });
       if (confirmed === undefined) throw new Error(`Unknown component ${part}.`);
       return { do: fault, part, shard, confirmed };
@@ -108,12 +109,12 @@ export class WatchedShards {
   }
 
   /** Selects a scenario's faults among the shared components and those of one shard. */
-  #actionsOf(order: FaultsOrder): readonly Action[] {
-    if (order.do !== 'story') return [{ part: order.part, fault: order.do }];
-    const stack = this.#stackOf(order.shard ?? 0);
+  #actionsOf(command: FaultsCommand): readonly Action[] {
+    if (command.do !== 'story') return [{ part: command.part, fault: command.do }];
+    const stack = this.#stackOf(command.shard ?? 0);
     const shared = this.first.parts.filter(({ name }) => !isOfShard(name));
     const own = stack.parts.filter(({ name }) => isOfShard(name));
-    const actions = actionsOf(order.story, [...shared, ...own], {
+    const actions = actionsOf(command.story, [...shared, ...own], {
       faults: stack.faults,
       random: Math.random,
       virtualIp: this.first.view?.virtualIp ?? null,

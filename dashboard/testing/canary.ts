@@ -7,7 +7,7 @@ const ROUTES = [
   'failovers',
   'part/mysql-0',
   'part/web-0',
-  'order',
+  'command',
   'nothing',
 ];
 
@@ -15,7 +15,7 @@ const ROUTES = [
 export async function everythingFor(visitor: Visitor): Promise<string> {
   const responses = await Promise.all([
     ...['', ...ROUTES].map(async (path) => (await visitor.request('GET', path)).text()),
-    visitor.order({ do: 'back', part: 'web-0' }),
+    visitor.submit({ do: 'back', part: 'web-0' }),
   ]);
   return [JSON.stringify(visitor.news), ...responses].join('\n');
 }

@@ -9,7 +9,7 @@ import { assertAgreement } from './agreement.ts';
 export async function press(page: Page, part: string, action: Fault | 'back'): Promise<void> {
   await page.click(`#${part}`);
   const [response] = await Promise.all([
-    page.waitForResponse('**/order'),
+    page.waitForResponse('**/command'),
     page.click(`#actions [data-do=${action}]`),
   ]);
   assert.equal(response.status(), 204, `${action} ${part}`);

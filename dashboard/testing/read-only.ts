@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import type { Order } from '../protocol.ts';
+import type { DashboardCommand } from '../protocol.ts';
 import type { Visitor } from './visitor.ts';
 
-const ORDERS: readonly Order[] = [
+const COMMANDS: readonly DashboardCommand[] = [
   { do: 'load', load: 'heavy' },
-  ...[0, 1].flatMap((shard): readonly Order[] => [
+  ...[0, 1].flatMap((shard): readonly DashboardCommand[] => [
     { do: 'story', story: 'primary-kill', shard },
     { do: 'story', story: 'one-of-everything', shard },
     ...(['kill', 'freeze', 'pause', 'cut', 'delete', 'back'] as const).map((action) => ({
@@ -18,8 +18,8 @@ const ORDERS: readonly Order[] = [
 /** Calls a read-only dashboard's routes directly, with every kind of command and unknown routes. */
 export async function assertRefusesEverything(visitor: Visitor): Promise<void> {
   const calls = [
-    ...ORDERS.map((order) => ['POST', 'order', JSON.stringify(order)] as const),
-    ['GET', 'order', null],
+    ...COMMANDS.map((command) => ['POST', 'command', JSON.stringify(command)] as const),
+    ['GET', 'command', null],
     ['GET', 'scale?web=9', null],
     ['POST', 'scale', '{}'],
     ['POST', 'sessions', '{}'],

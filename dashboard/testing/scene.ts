@@ -1,5 +1,5 @@
 import type { VirtualIpView } from '../../common/servers/keepalived/status.ts';
-import type { GatewayView, Moment, DashboardEvent, Order } from '../protocol.ts';
+import type { GatewayView, Moment, DashboardEvent, DashboardCommand } from '../protocol.ts';
 import { serveDashboard } from '../server/http/server.ts';
 import { Recording } from '../server/recording.ts';
 import { viewOf } from '../server/view.ts';
@@ -9,7 +9,7 @@ import { observed, type Changes, type Counts } from './status.ts';
 export interface Scene {
   readonly url: string;
   /** The commands that the browser has sent. */
-  readonly orders: readonly Order[];
+  readonly commands: readonly DashboardCommand[];
   readonly tell: (news: DashboardEvent) => void;
   /** Shows the status of a shard. Default: shard 0. */
   readonly show: (counts: Counts, changes?: Changes, shard?: number) => void;
@@ -63,7 +63,7 @@ const VERDICT = {
 
 export async function openScene(): Promise<Scene> {
   const recording = new Recording();
-  const orders: Order[] = [];
+  const commands: DashboardCommand[] = [];
   const tell = (news: DashboardEvent): void => recording.add(news);
   tell({ kind: 'hello', at: Date.now(), where: 'machine' });
   tell({ kind: 'verdict', at: Date.now(), verdict: { ...VERDICT, comparedAt: Date.now() } });
@@ -71,7 +71,7 @@ export async function openScene(): Promise<Scene> {
   const traffic = setInterval(() => tell({ kind: 'traffic', at: Date.now() - 300, moments }), 250);
   const served = await serveDashboard(0, {
     ...recording.world,
-    obey: (order) => Promise.resolve(void orders.push(order)),
+    perform: (command) => Promise.resolve(void commands.push(command)),
   });
   const show: Scene['show'] = (counts, changes, shard = 0) => {
     const [at, view] = [Date.now(), viewOf(observed(counts, changes))];
@@ -87,5 +87,5 @@ export async function openScene(): Promise<Scene> {
     clearInterval(traffic);
     served.close();
   };
-  return { url: served.link, orders, tell, show, close };
+  return { url: served.link, commands, tell, show, close };
 }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '../../drills/harness/wait.ts';
-import type { DashboardEvent, FaultOrder, Order, View } from '../protocol.ts';
+import type { DashboardEvent, FaultCommand, DashboardCommand, View } from '../protocol.ts';
 
 /** A headless dashboard client that receives events and sends commands like a browser. */
 export class Visitor {
@@ -35,8 +35,8 @@ export class Visitor {
    * Sends a command.
    * @returns the error message, or an empty string on success
    */
-  async order(order: Order): Promise<string> {
-    return await (await this.request('POST', 'order', JSON.stringify(order))).text();
+  async submit(command: DashboardCommand): Promise<string> {
+    return await (await this.request('POST', 'command', JSON.stringify(command))).text();
   }
 
   /** Calls a route directly. */
@@ -49,9 +49,9 @@ export class Visitor {
    * @returns the faults to confirm
    * @throws Error if the server does not ask for one
    */
-  async propose(order: Order): Promise<readonly FaultOrder[]> {
-    const response = await this.request('POST', 'order', JSON.stringify(order));
-    if (response.status === 428) return (await response.json()) as readonly FaultOrder[];
+  async propose(command: DashboardCommand): Promise<readonly FaultCommand[]> {
+    const response = await this.request('POST', 'command', JSON.stringify(command));
+    if (response.status === 428) return (await response.json()) as readonly FaultCommand[];
     throw new Error(`Expected status 428, got ${response.status}: ${await response.text()}`);
   }
 
@@ -59,9 +59,9 @@ export class Visitor {
    * Sends a command, and confirms its faults.
    * @returns the error messages, or an empty string on success
    */
-  async confirm(order: Order): Promise<string> {
-    const faults = await this.propose(order);
-    return (await Promise.all(faults.map((fault) => this.order(fault)))).join('');
+  async confirm(command: DashboardCommand): Promise<string> {
+    const faults = await this.propose(command);
+    return (await Promise.all(faults.map((fault) => this.submit(fault)))).join('');
   }
 
   /**

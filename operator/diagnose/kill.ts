@@ -1,5 +1,5 @@
 import { RequestError } from '../../common/errors/api-error.ts';
-import type { Order } from '../../common/system/status-server.ts';
+import type { CommandHandler } from '../../common/system/status-server.ts';
 import type { Context } from '../act/context.ts';
 import { adminSession, type Access } from '../mysql/poller.ts';
 import { CLUSTER_USERS } from './sample.ts';
@@ -13,7 +13,7 @@ const DEADLINE_MS = 5000;
  * commit succeeded.
  */
 export const killCommand =
-  (context: Context, access: Access): Order =>
+  (context: Context, access: Access): CommandHandler =>
   async (body) => {
     const {
       platform: { members },

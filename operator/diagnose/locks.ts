@@ -1,6 +1,6 @@
 import type { MemberAddress } from '../../common/mysql/members.ts';
 import { redacted } from '../../common/sql/redact.ts';
-import type { Order } from '../../common/system/status-server.ts';
+import type { CommandHandler } from '../../common/system/status-server.ts';
 import { adminSession, type Access } from '../mysql/poller.ts';
 import type { Activity } from './sample.ts';
 import { readActivity } from './take-sample.ts';
@@ -37,7 +37,7 @@ async function locksOn(member: MemberAddress, access: Access): Promise<MemberLoc
 
 /** Reads every member for `holdfast sessions`, on connections that the control loop does not use. */
 export const locksCommand =
-  (members: readonly MemberAddress[], access: Access): Order =>
+  (members: readonly MemberAddress[], access: Access): CommandHandler =>
   async () => ({
     text: 'The transactions and locks of each member.',
     members: await Promise.all(members.map((member) => locksOn(member, access))),

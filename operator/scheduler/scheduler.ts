@@ -1,6 +1,6 @@
 import { until } from '../../common/async/wait.ts';
 import { RETRYABLE } from '../../common/mysql/retryable-errors.ts';
-import type { Order } from '../../common/system/status-server.ts';
+import type { CommandHandler } from '../../common/system/status-server.ts';
 import type { Context } from '../act/context.ts';
 import { servingPrimary } from '../decide/roles.ts';
 import { printable } from '../diagnose/text.ts';
@@ -49,7 +49,7 @@ const ERRORS_KEPT = 1000;
 export interface EventHold {
   readonly isHeld: () => boolean;
   /** Handles `holdfast resume --events`. */
-  readonly release: Order;
+  readonly release: CommandHandler;
 }
 
 interface Release {

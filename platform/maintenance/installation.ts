@@ -1,4 +1,4 @@
-import type { OperatorResponse, Order } from '../../common/deployment/operator-api.ts';
+import type { OperatorResponse, OperatorCommand } from '../../common/deployment/operator-api.ts';
 import type { Store } from '../../common/deployment/store.ts';
 import type { MemberProgress } from '../../common/health/member-progress.ts';
 import type { Logins } from '../../data/migrate/state.ts';
@@ -33,7 +33,7 @@ export interface Installation {
    * Sends a command to the operator.
    * @throws Problem when the operator rejects it
    */
-  readonly sendToOperator: (command: Order) => Promise<OperatorResponse>;
+  readonly sendToOperator: (command: OperatorCommand) => Promise<OperatorResponse>;
   /**
    * Runs a statement on the primary, with the privileges to alter every account and to read every
    * stored object.

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { OPERATOR_API, type Order } from '../../common/deployment/operator-api.ts';
+import { OPERATOR_API, type OperatorCommand } from '../../common/deployment/operator-api.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import { COMPARISON_REFUSAL, LONG_WRITER_REFUSAL } from '../../common/mysql/switchover.ts';
 import type { Installation } from './installation.ts';
@@ -21,7 +21,7 @@ export interface SwitchoverCheckpoint {
  * @param to the member to promote; by default, the operator chooses
  * @param force interrupts long writers instead of waiting for them
  */
-export const switchoverCommand = (to?: string, force = false): Order => ({
+export const switchoverCommand = (to?: string, force = false): OperatorCommand => ({
   path: OPERATOR_API.switchover,
   body: { ...(to !== undefined && { to }), ...(force && { force: 'yes' }) },
   timeoutMs: SWITCHOVER_MS,

@@ -1,7 +1,7 @@
 import {
   OPERATOR_API,
   type OperatorResponse,
-  type Order,
+  type OperatorCommand,
 } from '../../common/deployment/operator-api.ts';
 import type { GatewaySessions } from '../../common/deployment/sessions-api.ts';
 import type { HttpResponse } from '../../common/system/http.ts';
@@ -24,7 +24,7 @@ export interface GatewaySource {
 export interface Sources {
   readonly gateways: readonly GatewaySource[];
   readonly shards: number;
-  readonly sendToOperator: (shard: number, order: Order) => Promise<OperatorResponse>;
+  readonly sendToOperator: (shard: number, order: OperatorCommand) => Promise<OperatorResponse>;
 }
 
 async function readGateway({ name, request }: GatewaySource): Promise<GatewayReport | Missing> {

@@ -36,14 +36,14 @@ slowTest(
     const hasMaster = ({ parts }: View): boolean => parts.some(({ role }) => role === 'master');
     const first = await shows('a healthy stack', (view) => isHealthy(view) && hasMaster(view));
     const old = primaryIn(first) ?? '';
-    assert.match(await stranger.order({ do: 'kill', part: old }), /needs the key/);
+    assert.match(await stranger.submit({ do: 'kill', part: old }), /needs the key/);
     assert.equal((await admin.heard('load', () => true, WAIT_MS)).load, 'off');
-    assert.equal(await admin.order({ do: 'load', load: 'gentle' }), '');
+    assert.equal(await admin.submit({ do: 'load', load: 'gentle' }), '');
     await admin.heard('verdict', ({ verdict }) => verdict.comparedRows > 0, WAIT_MS);
 
     const [kill = assert.fail()] = await admin.propose({ do: 'story', story: 'primary-kill' });
     assert.equal(kill.confirmed, `Kill ${old} (primary): pod ${old} in namespace ${NAMESPACE}`);
-    assert.equal(await admin.order(kill), '');
+    assert.equal(await admin.submit(kill), '');
     const after = await shows(
       'the failover',
       (view) => view.lastFailover?.from === old && isHealthy(view),
@@ -63,7 +63,7 @@ slowTest(
       'the partition',
       (view) => oldIn(view)?.fault === 'isolated' && oldIn(view)?.role === 'unreachable',
     );
-    assert.equal(await admin.order({ do: 'back', part: old }), '');
+    assert.equal(await admin.submit({ do: 'back', part: old }), '');
     await shows('the recovery', (view) => isHealthy(view) && oldIn(view)?.fault === undefined);
 
     const { gateway } = await admin.heard(

@@ -9,8 +9,6 @@ import { TLS_MAP, tlsLines } from './tls.ts';
 import { upstreams } from './upstreams.ts';
 import { REFUSE_OLD_WRITES, WATCHDOG_MAP, watchdogVariables } from './watchdog.ts';
 
-export { KEPT_UPSTREAM } from './upstreams.ts';
-
 /** nginx's variable for a header or a cookie. */
 const variable = (prefix: string, name: string): string =>
   `$${prefix}_${name.replaceAll('-', '_')}`;

@@ -26,7 +26,7 @@ const servers = ({ webPorts, cluster }: NginxSettings): string =>
  * The maximum number of idle keep-alive connections to Koa. Each costs Koa a few kilobytes for up
  * to four seconds.
  */
-export const KEPT_UPSTREAM = 4096;
+const KEPT_UPSTREAM = 4096;
 
 const upstream = (settings: NginxSettings): string => `  upstream web {
     least_conn;

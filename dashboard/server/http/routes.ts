@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Listing } from '../../protocol.ts';
 import type { Backend } from '../backend.ts';
-import { parseOrder } from '../commands.ts';
+import { parseCommand } from '../commands.ts';
 import { eventListing, failoverListing } from '../history-listing.ts';
 import type { Records } from '../records.ts';
 import { sessionListing } from '../session-listing.ts';
@@ -43,7 +43,7 @@ export const ROUTES: readonly Route[] = [
   listing(/^\/failovers$/, async (records) => failoverListing(await records.events({}))),
   listing(/^\/events$/, async (records) => eventListing(await records.events({}))),
   listing(/^\/sessions$/, async (records) => sessionListing(await records.sessions())),
-  { method: 'POST', path: /^\/order$/, handle: order },
+  { method: 'POST', path: /^\/command$/, handle: command },
 ];
 
 async function details({ response, backend, path, query }: Call): Promise<void> {
@@ -52,15 +52,15 @@ async function details({ response, backend, path, query }: Call): Promise<void> 
   replyJson(response, 200, found);
 }
 
-async function order({ request, response, backend }: Call): Promise<void> {
+async function command({ request, response, backend }: Call): Promise<void> {
   let text = '';
   for await (const chunk of request) {
     text += String(chunk);
     if (text.length > MOST_BYTES) return reply(response, 413, 'The request body is too large.');
   }
-  const command = parseOrder(text);
+  const command = parseCommand(text);
   if (command === undefined) return reply(response, 400, 'Invalid command. Reload the page.');
-  const result = await backend.obey(command);
+  const result = await backend.perform(command);
   if (result === undefined) response.writeHead(204, HEADERS).end();
   else if (typeof result === 'string') reply(response, 409, result);
   else replyJson(response, 428, result);

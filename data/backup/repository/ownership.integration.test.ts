@@ -164,10 +164,7 @@ slowTest(
 );
 
 slowTest('a repository that was copied along is continued, but no other one', LIMIT, async (t) => {
-  const { root, options, repository, forks, start, cluster, copy } = await setUp(
-    t,
-    'production/restic',
-  );
+  const { root, repository, forks, start, cluster, copy } = await setUp(t, 'production/restic');
   copy('staging');
   const staging = start('staging', repositoryIn(root, join(root, 'staging/restic')));
   await staging.upload(2);

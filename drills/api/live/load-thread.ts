@@ -8,7 +8,7 @@ import { parentPort, Worker, workerData } from 'node:worker_threads';
 import { programPath } from '../../../common/paths.ts';
 import type { Verdict } from '../../../dashboard/protocol.ts';
 import { sharedNow } from '../../../dashboard/server/clock.ts';
-import type { LoadData, LoadOrder, LoadReport } from '../../../dashboard/server/test-load.ts';
+import type { LoadData, LoadCommand, LoadReport } from '../../../dashboard/server/test-load.ts';
 import { DashboardLoad, writersOf } from './load.ts';
 import { NOTHING_FOUND, type CheckReport } from './messages.ts';
 import { Traffic } from './traffic.ts';
@@ -28,8 +28,8 @@ const traffic = new Traffic(sharedNow);
 const checker = new Worker(programPath('drills/api/live/checker.ts'), { workerData: data });
 const send = (report: LoadReport): void => parentPort?.postMessage(report, []);
 const onRefused = (status: number): void => send({ kind: 'refused', status });
-const load = new DashboardLoad({ ...data, onRefused }, traffic, (order) =>
-  checker.postMessage(order, []),
+const load = new DashboardLoad({ ...data, onRefused }, traffic, (command) =>
+  checker.postMessage(command, []),
 );
 
 let found = NOTHING_FOUND;
@@ -41,10 +41,10 @@ checker.on('message', (report: CheckReport) => {
   for (const text of report.wrong) send({ kind: 'violation', text: `${text} ${more}` });
 });
 
-parentPort?.on('message', (order: LoadOrder) => {
-  if (order.kind === 'load') load.set(order.load, order.isFresh);
-  else if (order.kind === 'shard') checker.postMessage(order, []);
-  else traffic.edgeBroken(order.fault);
+parentPort?.on('message', (command: LoadCommand) => {
+  if (command.kind === 'load') load.set(command.load, command.isFresh);
+  else if (command.kind === 'shard') checker.postMessage(command, []);
+  else traffic.edgeBroken(command.fault);
 });
 
 const verdict = (): Verdict => ({

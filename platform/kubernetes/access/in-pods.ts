@@ -5,7 +5,7 @@ import {
   WORKLOADS,
   type Workload,
 } from '../../../common/deployment/kubernetes.ts';
-import type { OperatorResponse, Order } from '../../../common/deployment/operator-api.ts';
+import type { OperatorResponse, OperatorCommand } from '../../../common/deployment/operator-api.ts';
 import { NotRunningError, Problem } from '../../../common/errors/problem.ts';
 import { ApiError } from '../../../common/kubernetes-client/api.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
@@ -50,7 +50,10 @@ export const leaderIn = async (kube: Kube): Promise<string> =>
   (await kube.find('leases', LEASE))?.spec.holderIdentity?.split('_')[0] ?? '';
 
 /** Sends a request to the leading operator, which accepts commands only from within its pod. */
-export async function queryOperator<T>(kube: Kube, { path, body, timeoutMs }: Order): Promise<T> {
+export async function queryOperator<T>(
+  kube: Kube,
+  { path, body, timeoutMs }: OperatorCommand,
+): Promise<T> {
   const pod = await leaderIn(kube);
   if (pod === '') {
     await podsIn(kube);
@@ -68,11 +71,14 @@ export async function queryOperator<T>(kube: Kube, { path, body, timeoutMs }: Or
  * Sends a command, such as a switchover, to the active operator.
  * @throws Problem with the operator's reason if it refuses
  */
-export async function sendToOperator(kube: Kube, order: Order): Promise<OperatorResponse> {
+export async function sendToOperator(
+  kube: Kube,
+  command: OperatorCommand,
+): Promise<OperatorResponse> {
   try {
     const { ok, ...response } = await queryOperator<OperatorResponse & { ok: boolean }>(
       kube,
-      order,
+      command,
     );
     if (!ok) throw new Problem(response.text, { code: 'OPERATION_REFUSED' });
     return response;

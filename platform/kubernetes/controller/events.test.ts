@@ -10,8 +10,6 @@ const BACKUP = {
   reachesMysql: true,
   gaps: [],
   provenAt: '2027-01-01T10:01:00.000Z',
-  reachesMysql: true,
-  gaps: [],
   copiedAt: '2027-01-01T10:00:00.000Z',
   restorableFrom: '2027-01-01T10:00:00.000Z',
   restorableUntil: '2027-01-01T10:05:00.000Z',

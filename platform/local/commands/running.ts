@@ -1,7 +1,7 @@
 import {
   operatorToken,
   type OperatorResponse,
-  type Order,
+  type OperatorCommand,
 } from '../../../common/deployment/operator-api.ts';
 import { NotRunningError, Problem } from '../../../common/errors/problem.ts';
 import { ask, fetchJson, type HttpResponse } from '../../../common/system/http.ts';
@@ -74,7 +74,7 @@ export async function requireStatus(dataDir: string): Promise<StackStatus> {
  */
 export async function sendToOperator(
   dataDir: string,
-  { path, body, timeoutMs }: Order,
+  { path, body, timeoutMs }: OperatorCommand,
 ): Promise<OperatorResponse> {
   const { operator: port } = portsFrom(baseOf(requireRunning(dataDir).statusPort));
   const token = operatorToken(readSecrets(pathsIn(dataDir).secrets).mysql.operator);

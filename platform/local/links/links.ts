@@ -64,7 +64,7 @@ export type LinkHandle = Pick<Link, 'connections' | 'cut' | 'mend' | 'expose'>;
  * A command for the worker thread: call a method of the link (TCP proxy) with the given index, or
  * close all links.
  */
-export type Order =
+export type LinkCommand =
   | 'close'
   | {
       readonly link: number;
@@ -125,7 +125,7 @@ export class Links {
   async close(): Promise<void> {
     if (this.#thread.threadId === -1) return;
     const ended = once(this.#thread, 'exit');
-    this.#order('close');
+    this.#send('close');
     await ended;
   }
 
@@ -134,7 +134,7 @@ export class Links {
     const order =
       (method: 'cut' | 'mend' | 'expose') =>
       (...args: readonly unknown[]): void =>
-        this.#order({ link, method, args });
+        this.#send({ link, method, args });
     return {
       get connections() {
         return Atomics.load(connections, link);
@@ -145,7 +145,7 @@ export class Links {
     };
   }
 
-  #order(order: Order): void {
-    this.#thread.postMessage(order, []);
+  #send(command: LinkCommand): void {
+    this.#thread.postMessage(command, []);
   }
 }

@@ -1,6 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { Link } from './link.ts';
-import type { LinksData, Order } from './links.ts';
+import type { LinksData, LinkCommand } from './links.ts';
 
 /**
  * The links' worker thread. It opens the links, and then executes commands from the main thread.
@@ -12,7 +12,7 @@ const counting = setInterval(() => {
   for (const [index, link] of links.entries()) Atomics.store(connections, index, link.connections);
 }, 20);
 
-parentPort?.on('message', (command: Order) => {
+parentPort?.on('message', (command: LinkCommand) => {
   if (command === 'close') {
     clearInterval(counting);
     parentPort?.close();
