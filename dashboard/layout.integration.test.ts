@@ -188,7 +188,7 @@ test(
     await assertNoOverlap(page, 'virtual-ip');
 
     await Promise.all([page.waitForResponse('**/command'), page.click('#edge-resume')]);
-    assert.deepEqual(scene.orders, [
+    assert.deepEqual(scene.commands, [
       { do: 'story', story: 'edge-pause' },
       { do: 'back', part: 'nginx-0' },
     ]);
