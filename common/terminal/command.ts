@@ -1,8 +1,8 @@
-import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import type { CodedErrorOptions, ErrorCode } from '../errors/codes.ts';
-import { printable, printableLines } from './printable.ts';
+import { choosePath } from '../upgrades/unexpanded-path.ts';
+import { printableLines } from './printable.ts';
 
 /** The CLI's exit codes. */
 export const EXIT = {
@@ -44,14 +44,10 @@ export function endWithReader(): void {
   });
 }
 
-const reportedPaths = new Set<string>();
-
 /**
  * Resolves a path that a user typed. Expands `~` and removes surrounding quotes, because no shell
  * does so for `--data=~/x` or for settings. Under npm, a relative path starts at `INIT_CWD`,
  * because npm changes the working directory.
- * Warns if the unexpanded path exists, such as a directory named `~`. Releases before 0.3.0 did not
- * expand paths, and may have stored data there.
  * @param preferExisting use the unexpanded path if it exists and the expanded one does not
  */
 export function pathFrom(text: string, { preferExisting = false } = {}): string {
@@ -61,17 +57,7 @@ export function pathFrom(text: string, { preferExisting = false } = {}): string 
     base,
     unquoted.replace(/^~(?=\/|$)/, () => homedir()),
   );
-  const literal = resolve(base, text);
-  if (literal === path || !existsSync(literal)) return path;
-  const used = preferExisting && !existsSync(path) ? literal : path;
-  if (!reportedPaths.has(literal)) {
-    const warning =
-      `Warning: ${text} means ${path}, but ${literal} exists, probably created by an ` +
-      `earlier release. Using ${used}. Stop holdfast and move its contents to ${path}.`;
-    process.stderr.write(`${printable(warning)}\n`);
-  }
-  reportedPaths.add(literal);
-  return used;
+  return choosePath({ text, path, literal: resolve(base, text) }, preferExisting);
 }
 
 /** The fixed form in which every command reports an error on standard error. */

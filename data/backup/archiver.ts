@@ -128,7 +128,7 @@ export class Archiver {
     const { signal } = this.#over;
     const due = sleep(isNew ? FIRST_START_MS : 0, undefined, { signal }).catch(() => undefined);
     this.#running = Promise.all([
-      this.#repeat(POLL_MS, () => this.#look()),
+      this.#repeat(POLL_MS, () => this.#poll()),
       due.then(() => this.#repeat(this.#options.uploadMs, () => this.upload())),
       due.then(() => this.#repeat(POLL_MS, () => this.#maintain())),
     ]);
@@ -252,14 +252,14 @@ export class Archiver {
     if (problem === undefined && before !== undefined) this.#say(recovered, text);
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { problem } = this.#uploader;
     // Uploads have recovered. A full backup may have failed for the same reason, so retry it now.
     if (problem === undefined && this.#problems.has('upload')) this.#retries.hurry();
     this.#settle('upload', problem);
     this.#settle('prune', this.#uploader.pruneProblem);
     try {
-      await this.#follower.look();
+      await this.#follower.poll();
       this.#settle('stream', this.#follower.problem);
     } catch (error) {
       const { directory } = this.#archive;

@@ -53,7 +53,7 @@ const stackOf = (service: MemoryService): StackUnderTest => ({
     faults: [],
     hint: '',
     operator: () => Promise.resolve(OPERATOR),
-    look: () => Promise.resolve({ ended: [], said: [] }),
+    observe: () => Promise.resolve({ ended: [], said: [] }),
     backup: () => Promise.resolve(null),
     virtualIp: () => null,
     gateway: () => Promise.resolve(null),

@@ -166,7 +166,7 @@ class KubernetesHost implements Host {
    */
   async preload(): Promise<void> {
     const { api, paths } = this.#parts;
-    const reads = [this.lease.look(), this.#watch.list(), readRevision(api, paths, this.#pods)];
+    const reads = [this.lease.poll(), this.#watch.list(), readRevision(api, paths, this.#pods)];
     await Promise.allSettled(reads);
   }
 

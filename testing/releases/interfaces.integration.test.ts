@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Command } from 'commander';
 import { ROOT } from '../../common/paths.ts';
-import { loadHarness } from '../oracle/servers/cluster.ts';
 import { checkOut, commitOf, missingFields, requiring } from './release.ts';
 
 const COMMIT = commitOf('0.6.0');
@@ -58,13 +57,3 @@ for (const [released, current] of [
       [],
     );
   });
-
-test(
-  "the oracle's --checkout option loads the test harness of an earlier release instead of the current one",
-  requiring(COMMIT),
-  async () => {
-    const released = await loadHarness(await checkOut(COMMIT));
-    assert.equal(typeof released.start, 'function');
-    assert.notEqual(released, await loadHarness(ROOT));
-  },
-);

@@ -35,7 +35,7 @@ function archiveWithBinlog(...others: readonly string[]): Archive {
   const archive = Archive.open(directory, '9.7.4');
   archive.begin(parseGtidSet(`${UUID}:1-18:20-37`));
   for (const member of ['mysql-1', ...others]) receive(archive, member);
-  archive.look();
+  archive.poll();
   archive.save();
   return archive;
 }
@@ -91,18 +91,18 @@ for (const isRestarted of [false, true]) {
     receive(first, 'mysql-1');
     promoteSender();
     copyFileSync(BINLOG, join(directory, 'binlogs', '000001-mysql-1-binlog.000002'));
-    first.look();
+    first.poll();
     first.save();
     const archive = isRestarted ? Archive.open(directory, '9.7.4') : first;
     assert.equal(archive.cutAtOwn()?.number, 39);
-    archive.look();
+    archive.poll();
     assert.equal(covered(archive), `${UUID}:1-38`);
     assert.deepEqual(
       binlogs().map((name) => readFileSync(join(directory, 'binlogs', name)).length),
       [1161],
     );
     receive(archive, 'mysql-2');
-    archive.look();
+    archive.poll();
     assert.equal(covered(archive), `${UUID}:1-39`);
   });
 }
@@ -146,7 +146,7 @@ test('records a gap in the catalog where an archived binlog was deleted external
   rmSync(join(directory, 'binlogs', gone));
   assert.deepEqual(archive.splitAtLost(), [gone]);
   assert.deepEqual(archive.splitAtLost(), []);
-  archive.look();
+  archive.poll();
   const { sections } = archive.catalog;
   assert.deepEqual(
     sections.map(({ before, files }) => [before, ...files.map(({ name }) => name)]),
@@ -163,7 +163,7 @@ test('hasHole is true if transactions are missing between archived transactions,
   const archive = Archive.open(directory, '9.7.4');
   archive.begin(parseGtidSet(`${UUID}:1-18`));
   receive(archive, 'mysql-1');
-  archive.look();
+  archive.poll();
   assert.equal(covered(archive), `${UUID}:1-19:38-39`);
   assert.equal(archive.hasHole(parseGtidSet(`${UUID}:1-19:38-50`)), false);
   assert.equal(archive.hasHole(parseGtidSet(`${UUID}:1-50`)), true);
@@ -188,7 +188,7 @@ test('keeps binlogs in order when their stream or file numbers get a seventh dig
     '1000000-mysql-2-binlog.000001',
   ];
   for (const name of names) copyFileSync(BINLOG, join(directory, 'binlogs', name));
-  archive.look();
+  archive.poll();
   const listed = archive.catalog.sections[0]?.files.map(({ name }) => name);
   assert.deepEqual(listed, ['000001-mysql-1-binlog.000001', ...names]);
 });
@@ -199,7 +199,7 @@ test('the recorded settings of a binlog expire with that binlog', () => {
     archive.noteSettings({ div_precision_increment: precision });
     receive(archive, 'mysql-2');
   }
-  archive.look();
+  archive.poll();
   const streamsWith = (executed: string): unknown => {
     archive.setCopies([{ snapshot: 'a', takenAt: 1, provenAt: 2, bytes: 3, executed }]);
     return archive.catalog.settingsChanges?.map(({ stream }) => stream);
@@ -224,7 +224,7 @@ function receiveBacklog(): string {
 test('the archive parses a large amount of unread binlog data in chunks', async () => {
   const archive = archiveWithBinlog();
   receiveBacklog();
-  archive.look();
+  archive.poll();
   assert.equal(covered(archive), `${UUID}:1-3019`);
   await archive.catchUp();
   assert.equal(covered(archive), `${UUID}:1-10039`);

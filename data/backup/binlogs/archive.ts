@@ -124,7 +124,7 @@ export class Archive {
     this.#unsure = section === undefined ? [] : this.#names.filter((name) => !listed.has(name));
     this.#covered = new GtidTally(section === undefined ? new Map() : gtidsOf(section));
     if (short !== undefined) this.#noteLoss();
-    this.look();
+    this.poll();
   }
 
   /**
@@ -275,7 +275,7 @@ export class Archive {
    * @returns whether there was new data
    * @throws Error if a file that this process received is corrupt
    */
-  look(): boolean {
+  poll(): boolean {
     const { sections } = this.#catalog;
     const section = sections.at(-1);
     if (section === undefined) return false;
@@ -316,10 +316,10 @@ export class Archive {
    */
   async catchUp(mostMs = Infinity): Promise<boolean> {
     const endMs = performance.now() + mostMs;
-    const isNew = this.look();
+    const isNew = this.poll();
     while (this.#isBehind && performance.now() < endMs) {
       await nextTurn();
-      this.look();
+      this.poll();
     }
     return isNew;
   }

@@ -85,7 +85,7 @@ test('the binlog reader finds the end of every compressed, uncompressed and XA t
 });
 
 test('the backup does not archive a transaction that was streamed from the primary that committed it, instead of from a replica', () => {
-  archive.look();
+  archive.poll();
   assert.deepEqual([archive.hasOwn, archive.covered.size], [true, 0]);
 });
 

@@ -163,7 +163,7 @@ export class Follower {
    * Polls the members, parses the received binlogs, and restarts the stream if needed. Call this
    * periodically.
    */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     const { archive } = this.#options;
     const polledAt = Date.now();
     const before = archive.covered;

@@ -68,8 +68,8 @@ const archive = Archive.open(join(directory, 'archive'), mysqld.version);
 const follower = new Follower({ archive, members, access, mysqlbinlog, say: () => undefined });
 const repository = repositoryIn(directory);
 await repository.create();
-await waitFor('both members', () => follower.look().then(() => follower.isWhole));
-let polling = setInterval(() => archive.look(), 200);
+await waitFor('both members', () => follower.poll().then(() => follower.isWhole));
+let polling = setInterval(() => archive.poll(), 200);
 after(async () => {
   clearInterval(polling);
   await follower.stop();
@@ -158,7 +158,7 @@ test(
         replica,
         `${set}; STOP REPLICA SQL_THREAD FOR CHANNEL ''; START REPLICA SQL_THREAD FOR CHANNEL ''`,
       );
-      await follower.look();
+      await follower.poll();
     };
     const divide = async (table: string, expected: string): Promise<void> => {
       await replicated(`CREATE TABLE shop.${table} (n INT PRIMARY KEY,
@@ -277,7 +277,7 @@ slowTest(
     const damaged = `${archive.nextPrefix('mysql-1')}binlog.000001`;
     clearInterval(polling);
     writeFileSync(damaged, Buffer.alloc(500));
-    await assert.rejects(follower.look(), /is corrupt at offset 4/);
+    await assert.rejects(follower.poll(), /is corrupt at offset 4/);
     // Keep logging statements, because the replica detects a disconnected binlog client only when it
     // sends an event.
     await waitFor('the end of the stream', async () => {
@@ -285,8 +285,8 @@ slowTest(
       return (await value(watcher, dumps)) === 0;
     });
     rmSync(damaged);
-    polling = setInterval(() => archive.look(), 200);
-    await follower.look();
+    polling = setInterval(() => archive.poll(), 200);
+    await follower.poll();
   },
 );
 
@@ -330,7 +330,7 @@ test(
     await old.stop();
     await primary.start();
     await asRoot(primary, 'SET GLOBAL offline_mode = OFF, GLOBAL read_only = OFF');
-    await waitFor('both members', () => follower.look().then(() => follower.isWhole), 60_000, 200);
+    await waitFor('both members', () => follower.poll().then(() => follower.isWhole), 60_000, 200);
     await assert.rejects(backUp(t.signal), {
       message:
         'Cannot back up `shop`.`legacy` (MyISAM) on mysql-0: full backups include only ' +

@@ -45,7 +45,7 @@ test('complete binlogs count toward the limit until they are offloaded', async (
   archive.begin(new Map());
   for (const expected of [false, true]) {
     copyFileSync(BINLOG, `${archive.nextPrefix('mysql-1')}binlog.000001`);
-    archive.look();
+    archive.poll();
     assert.equal(/raise backup\.builtInMiB/.test(quota.whyFull(false) ?? ''), expected);
   }
   archive.offload(archive.catalog, 'abc');

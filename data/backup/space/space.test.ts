@@ -17,7 +17,7 @@ const [FIRST, SECOND] = ['000001-mysql-1-binlog.000001', '000002-mysql-1-binlog.
 
 function receive(archive: Archive): void {
   copyFileSync(BINLOG, `${archive.nextPrefix('mysql-1')}binlog.000001`);
-  archive.look();
+  archive.poll();
 }
 
 /** An archive of two binlogs, of which the first is offloaded to the snapshot `abc`. */

@@ -31,5 +31,5 @@ export function openUploader(
 /** Adds {@link BINLOG} to an archive, as if a member had sent it. */
 export function receiveBinlog(archive: Archive, member = 'mysql-1'): void {
   copyFileSync(BINLOG, `${archive.nextPrefix(member)}binlog.000001`);
-  archive.look();
+  archive.poll();
 }

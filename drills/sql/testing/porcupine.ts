@@ -28,7 +28,10 @@ export async function assertPorcupineAgrees(
   const file = join(temporaryDirectory('holdfast-porcupine-'), 'histories.jsonl');
   writeFileSync(file, histories.map((one) => JSON.stringify(one)).join('\n'));
   const cwd = join(import.meta.dirname, 'porcupine');
-  const { stdout } = await run(['go', 'run', '.', file], { cwd, timeoutMs: 600_000 });
+  const { stdout } = await run(['go', 'run', '.', file], {
+    cwd,
+    signal: AbortSignal.timeout(600_000),
+  });
   const lines = stdout.split('\n');
   const counts: Record<string, number> = {};
   for (const [index, history] of histories.entries()) {

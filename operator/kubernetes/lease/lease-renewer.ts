@@ -188,7 +188,7 @@ export class LeaseRenewer {
     void isActive(holder)
       .catch(() => false)
       .then((isSo) => {
-        this.#asksAt = clock.now() + LEASE_MS.look;
+        this.#asksAt = clock.now() + LEASE_MS.poll;
         if (isSo) this.#state = heard(this.#state, holder, clock.now());
       });
   }
@@ -234,8 +234,8 @@ export class LeaseRenewer {
       switch (step) {
         case 'wait':
           return;
-        case 'look':
-          return await this.look();
+        case 'poll':
+          return await this.poll();
         case 'take':
         case 'renew':
           this.#state = renewed(this.#state, await this.#write(me), sentAt);
@@ -249,10 +249,10 @@ export class LeaseRenewer {
     } catch (error) {
       // Another operator wrote first, or the lease was deleted. Reread it to find out.
       if (hasStatus(error, CONFLICT) || hasStatus(error, NOT_FOUND)) {
-        return this.look().catch(() => undefined);
+        return this.poll().catch(() => undefined);
       }
       this.#timeoutMs = RECONNECT_MS;
-      await clock.sleep(LEASE_MS.look);
+      await clock.sleep(LEASE_MS.poll);
     }
   }
 
@@ -260,7 +260,7 @@ export class LeaseRenewer {
    * Reads the lease.
    * @throws ApiError if the request fails
    */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     this.#see(await this.#fetch());
   }
 

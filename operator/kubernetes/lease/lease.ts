@@ -21,7 +21,7 @@ export const LEASE_MS = {
   /** A standby stops idling after this long without a sign of life from the holder. */
   silent: 800,
   /** Interval between reads of a lease that is free, or whose renewal is overdue. */
-  look: 250,
+  poll: 250,
   /**
    * How long a standby waits before taking a free lease, so that the active operator gets it first.
    */
@@ -176,7 +176,7 @@ const freeFrom = (state: LeaseState): number =>
     : aliveAt(state) + LEASE_MS.duration;
 
 /** What to do about the lease now. */
-export type LeaseStep = 'look' | 'take' | 'renew' | 'give back' | 'wait';
+export type LeaseStep = 'poll' | 'take' | 'renew' | 'give back' | 'wait';
 
 /**
  * Chooses the next action on the Kubernetes lease. The lease should belong to the active operator,
@@ -192,7 +192,7 @@ export function nextStep(state: LeaseState, now: number): LeaseStep {
     return now - (renewedAt ?? now) >= intervalMs ? 'renew' : 'wait';
   }
   if (untilOverdue(state, now) > 0) return 'wait';
-  if (now - seenAt >= LEASE_MS.look) return 'look';
+  if (now - seenAt >= LEASE_MS.poll) return 'poll';
   if (heldByAnother(state, now)) return 'wait';
   const goesFirst = idleSince === undefined || (record?.holder === me && renewedAt !== undefined);
   return goesFirst || now >= Math.max(freeFrom(state), restUntil) ? 'take' : 'wait';

@@ -7,8 +7,8 @@ import { Silence } from './silence.ts';
  * @returns the time without a response at the last poll
  */
 function pollFrom(silence: Silence, from: number, to: number): number {
-  for (let now = from; now < to; now += 250) silence.look(now);
-  return silence.look(to);
+  for (let now = from; now < to; now += 250) silence.poll(now);
+  return silence.poll(to);
 }
 
 test("measures a process's unresponsive time from its latest response to a probe", () => {
@@ -17,13 +17,13 @@ test("measures a process's unresponsive time from its latest response to a probe
   assert.equal(pollFrom(silence, 250, 2000), 1900);
   silence.heard(1990);
   silence.heard(50);
-  assert.equal(silence.look(2000), 10, 'a response that is reported late changes nothing');
+  assert.equal(silence.poll(2000), 10, 'a response that is reported late changes nothing');
 });
 
 test('after the supervisor was suspended, it measures how long a process has been unresponsive from zero again', () => {
   const silence = new Silence(0);
   assert.equal(pollFrom(silence, 250, 1500), 1500);
-  assert.equal(silence.look(60_000), 0);
+  assert.equal(silence.poll(60_000), 0);
   assert.equal(pollFrom(silence, 60_250, 61_000), 1000);
 });
 
@@ -48,7 +48,7 @@ test('an unresponsive process that is waiting for a CPU counts as starved, until
 test("delays in the supervisor's own polling do not add to a process's unresponsive time", () => {
   const silence = new Silence(0);
   assert.deepEqual(
-    [700, 1400, 2100].map((now) => silence.look(now)),
+    [700, 1400, 2100].map((now) => silence.poll(now)),
     [300, 600, 900],
   );
 });

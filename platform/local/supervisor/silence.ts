@@ -45,7 +45,7 @@ export class Silence {
    * Returns how long the process has not responded. Call this method every 250 ms, because a longer
    * gap between calls is attributed to a stall of the supervisor.
    */
-  look(now: number): number {
+  poll(now: number): number {
     if (now - this.#lookedAt > STALL_MS) this.heard(now);
     else this.#heardAt = Math.min(now, this.#heardAt + Math.max(0, now - this.#lookedAt - LATE_MS));
     this.#lookedAt = now;

@@ -102,7 +102,7 @@ async function watchSilence(
     const now = performance.now();
     const isPaused = alive.isPaused?.() === true;
     if (isPaused || hasResponded) silence.heard(now);
-    const ms = silence.look(now);
+    const ms = silence.poll(now);
     watcher.onHealth(isPaused || ms > SILENT_AFTER_MS ? 'silent' : 'ok');
     if (hasResponded) return true;
     if (ms < alive.silentMs - OBSERVED_MS - POLL_MS) continue;
