@@ -5,25 +5,23 @@ import { test } from 'node:test';
 import { ROOT } from '../common/paths.ts';
 import { ROWS } from '../testing/release-check/rows.ts';
 
-const README = readFileSync(join(ROOT, 'README.md'), 'utf8');
+const read = (page: string) => readFileSync(join(ROOT, page), 'utf8');
 
-test('each guarantee in the README cites a drill that the release check runs', () => {
-  const guarantees = /^\| guarantee \|.*\n.*\n((?:\|.*\n)+)/m.exec(README)?.[1];
-  assert.ok(guarantees);
-  for (const line of guarantees.trim().split('\n')) {
-    const drill = /\| `([a-z-]+)` \|/.exec(line)?.[1];
-    assert.ok(
-      ROWS.some(({ name }) => name.startsWith('local/') && name.endsWith(`/${drill}`)),
-      line,
-    );
-  }
-});
+for (const page of ['docs/guides/failover.md', 'docs/guides/web-stack.md'])
+  test(`each guarantee in ${page} cites a drill that the release check runs`, () => {
+    const guarantees = /^\| guarantee \|.*\n.*\n((?:\|.*\n)+)/m.exec(read(page))?.[1];
+    assert.ok(guarantees);
+    for (const line of guarantees.trim().split('\n')) {
+      const drill = /\| `([a-z-]+)` \|/.exec(line)?.[1];
+      assert.ok(
+        ROWS.some(({ name }) => name.startsWith('local/') && name.endsWith(`/${drill}`)),
+        line,
+      );
+    }
+  });
 
 // Only inline commands are checked here, because readme.integration.test.ts and
 // .github/workflows/kind.yml run the README's shell blocks.
-test("the README's only inline commands are those that run the tests and a drill", () => {
-  assert.deepEqual(README.match(/(?<=`)(?:npx|npm|node|holdfast) [^`]+/g), [
-    'npm test',
-    'npx holdfast drill NAME --no-time-limits',
-  ]);
+test("the README's only inline command is the one that runs the tests", () => {
+  assert.deepEqual(read('README.md').match(/(?<=`)(?:npx|npm|node|holdfast) [^`]+/g), ['npm test']);
 });

@@ -369,7 +369,7 @@ export class Archive {
 
   /**
    * Resets the latest restorable time, after transactions listed in the catalog were lost. The next
-   * call of {@link look} recomputes that time from the remaining transactions.
+   * call of {@link poll} recomputes that time from the remaining transactions.
    */
   #noteLoss(): void {
     this.#noteSection({ until: 0 });

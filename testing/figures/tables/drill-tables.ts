@@ -54,7 +54,7 @@ export const stackTable = ({ startSeconds, mebibytes, cpu }: StackFigures): Tabl
   ],
 ];
 
-export const pauseOf = ({ writeGapMs }: FleetFigures): string =>
+const pauseOf = ({ writeGapMs }: FleetFigures): string =>
   `${Number((writeGapMs / 1000).toPrecision(2))} s`;
 
 const fleetLine = (title: string, run: FleetFigures): readonly string[] => [

@@ -2,7 +2,6 @@
 import { durationText } from '../../../common/terminal/reports.ts';
 import type { DrillFigures } from '../../../drills/results.ts';
 import { LABELS } from '../../bench/peers/labels.ts';
-import { pauseOf } from './drill-tables.ts';
 import type { AllFigures } from './record.ts';
 
 /** "writes resume in 129 ms" is the write gap of one client in the default mode. */
@@ -14,23 +13,6 @@ function withWriteGap(text: string, { rates }: AllFigures): string {
     gap === undefined ? old : durationText(gap.value),
   );
 }
-
-/**
- * "pause for 1 s, and 0 transactions" is a run of `gateway-fleet`: on Kubernetes if the sentence has
- * named it, and otherwise the local one.
- */
-const withFleet = (text: string, { fleet }: AllFigures): string =>
-  text.replaceAll(
-    /(pause\s+for\s+)[\d.]+ s(,?\s+and\s+)\d+(?=\s+transactions)/g,
-    (_, before: string, between: string, at: number) => {
-      const sentence = text
-        .slice(0, at)
-        .split(/\.\**\s/)
-        .at(-1);
-      const run = sentence?.includes('Kubernetes') ? fleet.kubernetes : fleet.local;
-      return `${before}${pauseOf(run)}${between}${run.aborts}`;
-    },
-  );
 
 /** Formats the figure for each guarantee, keyed by the drill that checks it. */
 const GUARANTEES: Readonly<Record<string, (figures: DrillFigures) => string>> = {
@@ -53,4 +35,4 @@ const withGuarantees = (text: string, { drills }: AllFigures): string =>
 
 /** Rewrites the figures that a page quotes, if any. */
 export const withQuotes = (text: string, all: AllFigures): string =>
-  withGuarantees(withFleet(withWriteGap(text, all), all), all);
+  withGuarantees(withWriteGap(text, all), all);
