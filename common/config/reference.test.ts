@@ -1,9 +1,7 @@
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FIELDS, type Field } from './fields.ts';
-import { forEditors } from './json-schema.ts';
 import { PROTECTED_OPTIONS } from './mysql-options.ts';
-import { SCHEMA } from './schema.ts';
 
 const AS_IS = { serializers: [(text: string) => text] };
 
@@ -98,19 +96,6 @@ ${PROTECTED_OPTIONS.map(({ reason, names }) => `| ${reason} | ${names.map(code).
   t.assert.fileSnapshot(
     page,
     join(import.meta.dirname, '../../docs/reference/configuration.md'),
-    AS_IS,
-  );
-});
-
-test('holdfast.schema.json is up to date', (t) => {
-  const schema = {
-    $schema: 'http://json-schema.org/draft-07/schema#',
-    title: 'holdfast.yaml',
-    ...forEditors(SCHEMA),
-  };
-  t.assert.fileSnapshot(
-    `${JSON.stringify(schema, undefined, 2)}\n`,
-    join(import.meta.dirname, 'holdfast.schema.json'),
     AS_IS,
   );
 });

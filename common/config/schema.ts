@@ -31,7 +31,7 @@ import { virtualIp } from './sections/virtual-ip.ts';
 
 /*
  * Defines every setting of an installation, for both platforms. Validation, environment variables,
- * `holdfast config`, the reference page and holdfast.schema.json are all derived from this file.
+ * `holdfast config`, the reference page and the JSON Schema are all derived from this file.
  * After a change, run `npm run docs` to regenerate the last two.
  *
  * - sections/: the larger groups of settings

@@ -1,11 +1,7 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { copyAccess } from '../../charts-ts/components/secret-copies.ts';
 import type { Manifest } from '../../charts-ts/objects.ts';
 import { manifestsOf } from '../../charts-ts/synth.ts';
-import { forEditors } from '../../common/config/json-schema.ts';
-import { SCHEMA } from '../../common/config/schema.ts';
 import { DEFAULTS } from '../../common/config/settings.ts';
 import {
   API_GROUP,
@@ -26,6 +22,7 @@ import {
 } from './controller.ts';
 import { CRD } from './crd.ts';
 import { block, computed, documents, isOn, value } from './template.ts';
+import { valuesSchema } from './values-schema.ts';
 
 /*
  * Generates the Helm chart in packaging/helm/. The chart contains no workload of the database: it
@@ -126,33 +123,7 @@ helm uninstall removes only the controller. MySQL keeps running, and keeps its d
 {{ include "holdfast.warnings" (list "" (omit .Values "global")) }}
 `;
 
-type JsonSchema = ReturnType<typeof forEditors>;
-
-/** Accepts a section whose lines are all commented out, as holdfast.yaml does. */
-function withEmptySections({ properties, ...schema }: JsonSchema): JsonSchema {
-  if (schema['type'] !== 'object') return schema;
-  const children = Object.entries((properties ?? {}) as Record<string, JsonSchema>);
-  return {
-    ...schema,
-    type: ['object', 'null'],
-    properties: Object.fromEntries(children.map(([key, child]) => [key, withEmptySections(child)])),
-  };
-}
-
-function valuesSchema(): object {
-  const { properties, ...schema } = withEmptySections(forEditors(SCHEMA));
-  const global = {
-    type: 'object',
-    description: 'The values of a parent chart, which are ignored.',
-  };
-  return {
-    $schema: 'http://json-schema.org/draft-07/schema#',
-    ...schema,
-    properties: { ...(properties as object), global },
-  };
-}
-
-/** The chart's files, by path. */
+/** The chart's generated files, by path. Only templates/_helpers.tpl is edited directly. */
 export function chartFiles(): Readonly<Record<string, string>> {
   const { name, version, description, keywords } = packageJson;
   // packaging/package-chart.sh replaces this with the published image.
@@ -171,7 +142,6 @@ export function chartFiles(): Readonly<Record<string, string>> {
     'values.yaml': VALUES,
     'values.schema.json': `${JSON.stringify(valuesSchema(), undefined, 2)}\n`,
     'crds/holdfast.yaml': documents([CRD]),
-    'templates/_helpers.tpl': readFileSync(join(import.meta.dirname, 'helpers.tpl'), 'utf8'),
     'templates/controller.yaml': controllerTemplate(),
     'templates/holdfast.yaml': documents([RESOURCE]),
     'templates/shards.yaml': shardsTemplate(),

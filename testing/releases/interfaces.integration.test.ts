@@ -43,14 +43,11 @@ test(
   },
 );
 
-for (const [released, current] of [
-  ['config/holdfast.schema.json', 'common/config/holdfast.schema.json'],
-  ['packaging/helm/values.schema.json', 'packaging/helm/values.schema.json'],
-] as const)
-  test(`keeps every setting of the latest release in ${current}`, requiring(COMMIT), async () => {
+for (const released of ['config/holdfast.schema.json', 'packaging/helm/values.schema.json'])
+  test(`keeps every setting of the latest release's ${released}`, requiring(COMMIT), async () => {
     const missing = missingFields(
       readFileSync(join(await checkOut(COMMIT), released), 'utf8'),
-      readFileSync(join(ROOT, current), 'utf8'),
+      readFileSync(join(ROOT, 'packaging/helm/values.schema.json'), 'utf8'),
     );
     assert.deepEqual(
       missing.filter((path) => /properties\.\w+$/.test(path)),
