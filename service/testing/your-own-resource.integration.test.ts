@@ -51,7 +51,7 @@ test(
     writeFileSync(join(directory, 'service/resources.ts'), line, { flag: 'a' });
     const migrations = join(directory, 'service/migrations.ts');
     const known = readFileSync(migrations, 'utf8');
-    writeFileSync(migrations, known.replace('  ...UPGRADE,\n', `${migration}$&`));
+    writeFileSync(migrations, known.replace('  SCHEMA_UPGRADE,\n', `${migration}$&`));
     shell('node_modules/.bin/tsc -p tsconfig.build.json --noEmit');
 
     let output = '';
