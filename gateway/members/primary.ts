@@ -86,7 +86,10 @@ async function readIsClosing(topology: Topology, primary: Primary): Promise<bool
 
 const closingChecks = new WeakMap<Primary, () => Promise<boolean>>();
 
-/** Whether the primary has begun to close its clients' connections. Never rejects. */
+/**
+ * Whether the primary has begun to close its clients' connections. It closes them one by one, so a
+ * waiting statement may then have got a closed session's lock out of turn. Never rejects.
+ */
 export function isClosing(topology: Topology, primary: Primary): Promise<boolean> {
   const check = closingChecks.get(primary) ?? coalesced(() => readIsClosing(topology, primary));
   closingChecks.set(primary, check);
