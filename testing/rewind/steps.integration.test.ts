@@ -100,9 +100,7 @@ async function heal(): Promise<'unchanged' | 'rewound' | 're-seeded'> {
 async function assertAsModeled(scenario: string): Promise<void> {
   const { schedule } = REWINDS.find(({ name }) => name === scenario) ?? assert.fail(scenario);
   const modeled: string[] = [];
-  await outside(() =>
-    simulate(schedule, (_at, _who, _what, about) => modeled.push(about?.code ?? '')),
-  );
+  await outside(() => simulate(schedule, (_at, _who, _what, code = '') => modeled.push(code)));
   const steps = (codes: readonly string[]) => [
     ...new Set(codes.filter((code) => /^(REWIND|ERRANT|UNLOGGED|RESEED_COMPLETED)/.test(code))),
   ];

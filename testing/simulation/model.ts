@@ -25,7 +25,9 @@ export interface SimulatedSystem {
   readonly addresses: readonly MemberAddress[];
   readonly checks: Checks;
   /** The event log, or undefined if this run does not record one. */
-  readonly history: { readonly note: (who: string, text: string) => void } | undefined;
+  readonly history:
+    | { readonly note: (who: string, text: string, code?: string) => void }
+    | undefined;
   /**
    * Called before each operator statement takes effect, except for read-only queries. It may inject
    * a fault that kills the member or the operator.

@@ -84,7 +84,7 @@ export class SimulatedOperator {
         void session.lost.then(() => this.#sessions.delete(session));
         return session;
       },
-      listen: (event) => system.history?.note(this.name, event.text),
+      listen: (event) => system.history?.note(this.name, event.text, event.code),
     });
     this.loop = loop;
     this.context = context;

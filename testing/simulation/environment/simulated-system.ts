@@ -6,8 +6,11 @@ import { Lease } from './lease.ts';
 import { N, Network } from './network.ts';
 import { Timeline } from './timeline.ts';
 
-/** Receives a simulation log line: its simulated time in ms, its source and its text. */
-export type Tell = (at: number, who: string, what: string) => void;
+/**
+ * Receives a simulation log line: its simulated time in ms, its source, its text, and for an
+ * operator's event also its code.
+ */
+export type Tell = (at: number, who: string, what: string, code?: string) => void;
 
 /** The options of {@link newSystem}. */
 interface Given extends Pick<SimulatedSystem, 'initialized' | 'watchStatement'> {
@@ -45,7 +48,7 @@ export function newSystem({
     lease: new Lease(hasLease),
     network: new Network(timeline, random),
     checks: new ChecksOf({ timeline, members, addresses }),
-    history: tell && { note: (who, what) => tell(timeline.now, who, what) },
+    history: tell && { note: (...line) => tell(timeline.now, ...line) },
   };
   for (let index = 0; index < N; index += 1) members.push(new SimulatedMember(system, index));
   return system;
