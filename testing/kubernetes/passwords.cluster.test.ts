@@ -76,6 +76,14 @@ slowTest(
           assert.notEqual(await activeReconciler(kube), frozen);
         }),
     );
+
+    await t.test('a password rotation is refused without a maintenance reconciler', async () => {
+      await kube.patch('deployments', 'maintenance/scale', { spec: { replicas: 0 } });
+      await assert.rejects(
+        holdfast('passwords', 'change'),
+        /no maintenance reconciler.*Apply the manifests/,
+      );
+    });
   },
 );
 

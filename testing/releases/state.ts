@@ -9,7 +9,7 @@ import { waitFor } from '../../drills/harness/wait.ts';
 import { recordFile } from '../../platform/local/stack/file-store.ts';
 import { untilState, value } from '../harness/replication.ts';
 import { startPlainServer } from '../harness/stock-server.ts';
-import { query, type StoredData } from './installation.ts';
+import { connect, query, type StoredData } from './installation.ts';
 import { missingFields } from './release.ts';
 
 /** The backup repository, which today's code lists and then continues. */
@@ -23,6 +23,28 @@ export const backupCatalog: StoredData = ({ released, today, archived }) => ({
     await archived();
   },
 });
+
+/** The JSON reports that scripts read. Today's have every field of the release's. */
+export const jsonReports: StoredData = ({ released, today }) => {
+  let before: string;
+  async function reportsOf(holdfast: typeof today): Promise<string> {
+    await using app = await connect((await holdfast('database', 'url', 'shop')).trim());
+    await app.query('SET @n = 1');
+    const status = await holdfast('status', '--json');
+    return `{"status": ${status}, "sessions": ${await holdfast('sessions', '--json')}}`;
+  }
+  return {
+    afterBackup: async () => (before = await reportsOf(released)),
+    async afterUpgrade() {
+      const missing = missingFields(before, await reportsOf(today));
+      // This list has items only while a process is starting or slow.
+      assert.deepEqual(
+        missing.filter((field) => !field.startsWith('status.problems[].')),
+        [],
+      );
+    },
+  };
+};
 
 const failoversIn = (json: string): readonly object[] =>
   (JSON.parse(json) as { readonly events: readonly object[] }).events.filter(

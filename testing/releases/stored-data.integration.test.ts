@@ -16,6 +16,7 @@ import {
   eventHistory,
   gatewayLeases,
   guarantors,
+  jsonReports,
   unfinishedMigration,
 } from './state.ts';
 import { apiRows, generatedKeys, serverVariables } from './tables.ts';
@@ -58,7 +59,7 @@ mysql: { slowQueryMs: 500, config: { max_connections: 321 } }`,
   '0.6.0': {
     settings: WITH_VARIABLES,
     restores: 'server',
-    stores: [apiRows, gatewayLeases, backupCatalog, serverVariables, eventHistory],
+    stores: [apiRows, gatewayLeases, backupCatalog, jsonReports, serverVariables, eventHistory],
   },
 };
 
