@@ -27,7 +27,7 @@ export const jobOf = (component: string): string => `${APP}-${component}`;
 
 /**
  * The shard number if the settings belong to an additional shard, otherwise undefined. See
- * ../shards.ts.
+ * ../shard-settings.ts.
  */
 export function furtherShard({ namespace, databaseOnly, gateway }: Settings): number | undefined {
   const [, shard] = /-shard-([1-9]\d*)$/.exec(namespace) ?? [];
