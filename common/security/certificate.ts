@@ -1,4 +1,4 @@
-import { createPrivateKey, KeyObject, type webcrypto } from 'node:crypto';
+import { createPrivateKey, hash, KeyObject, type webcrypto } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import type * as X509 from '@peculiar/x509';
 
@@ -41,19 +41,24 @@ const pemOf = (certificate: X509.X509Certificate, key: webcrypto.CryptoKey): Cer
   key: KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString(),
 });
 
-/** Creates a certificate authority (CA), which can only sign certificates. */
+/**
+ * Creates a certificate authority (CA), which can only sign certificates. The encoding of its name
+ * and the derivation of its key identifier must not change: an operator of the previous release
+ * assumes both when it issues a certificate.
+ */
 export async function makeAuthority(): Promise<Certified> {
   const x509 = await library();
   const keys = await newKeys();
+  const publicKey = KeyObject.from(keys.publicKey).export({ type: 'spki', format: 'der' });
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    name: 'CN=holdfast CA',
+    name: new x509.Name([{ CN: [{ utf8String: 'holdfast CA' }] }]),
     keys,
     signingAlgorithm: ALGORITHM,
     ...validFor(CA_DAYS),
     extensions: [
       new x509.BasicConstraintsExtension(true, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true),
-      await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
+      new x509.SubjectKeyIdentifierExtension(hash('sha256', publicKey).slice(0, 40)),
     ],
   });
   return pemOf(certificate, keys.privateKey);
