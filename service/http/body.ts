@@ -1,11 +1,9 @@
+import { isUtf8 } from 'node:buffer';
 import type { Context } from 'koa';
 import bodyParser from 'koa-bodyparser';
 import { LIMITS } from '../../common/servers/nginx/limits.ts';
 import { Problem } from './errors.ts';
 import { decode, parseJson, refuseDuplicateFields } from './json.ts';
-
-/** U+FFFD, which the parser substitutes for invalid UTF-8. A client may also send it literally. */
-const REPLACEMENT = '\uFFFD';
 
 /**
  * The body parser's options, plus `onProtoPoisoning`, which the parser's typings lack. The value
@@ -40,8 +38,11 @@ export async function readJson(ctx: Context): Promise<unknown> {
   ctx.req.on('data', (chunk: Buffer) => chunks.push(chunk));
   await parse(ctx, () => Promise.resolve());
   const { rawBody, body } = ctx.request;
-  const isParsed = typeof rawBody === 'string' && rawBody !== '' && !rawBody.includes(REPLACEMENT);
-  const text = isParsed ? rawBody : decode(Buffer.concat(chunks), encoding);
+  const bytes = Buffer.concat(chunks);
+  // The parser reads UTF-8, and replaces invalid bytes. Valid UTF-8 overrides the declared charset,
+  // because HTTP libraries add a default charset to whatever they send.
+  const isParsed = typeof rawBody === 'string' && rawBody !== '' && isUtf8(bytes);
+  const text = isParsed ? rawBody : decode(bytes, encoding);
   const value = isParsed ? body : parseJson(text);
   refuseDuplicateFields(text);
   return value;
