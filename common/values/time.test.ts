@@ -53,6 +53,8 @@ test('parseTime rejects an impossible or ambiguous time with an error that gives
     ['12.11.26 10:00', /day and month is ambiguous/],
     ['2026-17-01', /month 17 is out of range/],
     ['2026-02-30', /day 30 is out of range/],
+    ['Monday 5:00', /date is missing/],
+    ['Mon, 25 Dec 2026 8:42', /2026-12-25 is a Friday/],
     ['25:00', /out of range/],
     ['10:71', /out of range/],
     ['13:00 pm', /out of range/],

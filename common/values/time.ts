@@ -2,6 +2,9 @@
 
 import { DateTime, FixedOffsetZone, SystemZone, type Zone } from 'luxon';
 
+/** A leading day of the week, which only confirms the date. */
+const WEEKDAY = /^(mon|tue|wed|thu|fri|sat|sun)[a-z]* /;
+
 /** Splits a time into its date, its time of day and its zone, of which each may be absent. */
 const PARTS =
   /^(?<date>.*?)(?:(?:^|t|_| )(?<clock>\d\d?:\d\d[\d:.]*(?: [ap]m)?)(?<zone>.*)|(?<utc> ?(?:z|utc|gmt)))?$/;
@@ -33,9 +36,12 @@ export interface TimeOptions {
  */
 export function parseTime(text: string, options: TimeOptions = {}): number {
   if (text.length > MAX_LENGTH) throw new RangeError(EXPECTED);
-  const { date = '', clock, utc, zone: name = utc } = PARTS.exec(normalized(text))?.groups ?? {};
+  const clean = normalized(text);
+  const weekday = WEEKDAY.exec(clean)?.[1];
+  const parts = PARTS.exec(clean.replace(WEEKDAY, ''))?.groups ?? {};
+  const { date = '', clock, utc, zone: name = utc } = parts;
   if (date === '' && clock === undefined) throw new RangeError(EXPECTED);
-  if (date === '' && options.requireDate === true)
+  if (date === '' && (options.requireDate === true || weekday !== undefined))
     throw new RangeError('The date is missing. Write it as in 2026-12-25 08:42:00 UTC.');
   if (/^\d\d?[-/.]\d\d?[-/.]\d/.test(date))
     throw new RangeError('The order of day and month is ambiguous. Write the date as YYYY-MM-DD.');
@@ -44,6 +50,10 @@ export function parseTime(text: string, options: TimeOptions = {}): number {
   const zoneName = name?.trim() ?? '';
   const zone = zoneOf(zoneName === '' ? options.zone : zoneName);
   const day = date === '' ? DateTime.now().setZone(zone) : parse(date, DATES);
+  if (weekday !== undefined && weekday !== day.weekdayShort?.toLowerCase())
+    throw new RangeError(
+      `${day.toISODate()} is a ${day.weekdayLong}. Correct the date or the day.`,
+    );
   const formats = CLOCKS.map((format) => `yyyy-M-d ${format}`);
   const wall = parse(`${day.toISODate()} ${clock ?? '0:00'}`, formats);
   const time = wall.setZone(zone, { keepLocalTime: true });
@@ -65,10 +75,9 @@ const normalized = (text: string): string =>
     .replace(/(?<=\d)\s*([ap])\.?m\b\.?/, ' $1m')
     .replace(/(?<=:\d\d),(?=\d)/, '.')
     .replaceAll(/[,.]?\s+/g, ' ')
-    .replace(/^(?:mon|tue|wed|thu|fri|sat|sun)[a-z]* /, '')
     // The basic format of ISO 8601, and the output of the Unix `date` command.
     .replace(/^(\d{4})(\d\d)(\d\d)t(\d\d)(\d\d)(\d\d)/, '$1-$2-$3 $4:$5:$6')
-    .replace(/^([a-z]+ \d+) (\d+:.*) (\d{4})$/, '$1 $3 $2');
+    .replace(/^((?:[a-z]+ ){1,2}\d+) (\d+:.*) (\d{4})$/, '$1 $3 $2');
 
 /** Parses text that has one of the formats, as if its zone were UTC. */
 function parse(text: string, formats: readonly string[]): DateTime {
