@@ -11,6 +11,11 @@ const EXCERPT_LENGTH = 70;
  * @param bytes the statement as latin1, one character per byte
  */
 export function excerpt(bytes: string): string {
-  const text = Buffer.from(bytes.slice(0, 400), 'latin1').toString().replaceAll(/\s+/g, ' ').trim();
+  const text = Buffer.from(bytes.slice(0, 400), 'latin1')
+    .toString()
+    // A no-break space looks like a space, but MySQL does not read it as one.
+    .replaceAll('\u00a0', '<no-break space>')
+    .replaceAll(/\s+/g, ' ')
+    .trim();
   return text.length > EXCERPT_LENGTH ? `${text.slice(0, EXCERPT_LENGTH)}…` : text;
 }

@@ -73,6 +73,7 @@ const REFUSED: Readonly<Record<string, readonly [content: string | Buffer, messa
   ],
   'UTF-16 without a byte order mark': [Buffer.from(TABLE, 'utf16le'), /Save it as UTF-8/],
   'CR line endings': [BLOG.replaceAll('\n', '\r'), /CR line endings/],
+  'a no-break space': ['CREATE\u00a0TABLE t (id INT);', /"CREATE<no-break space>TABLE t/],
   'a short client command': [`${TABLE}\\! true\n;`, /Line 2: "\\!" .* mysql client/],
   source: [`${TABLE}source other.sql;`, /Line 2: .* mysql client/],
   system: [`${TABLE}system true\n${TABLE}`, /Line 2: .* mysql client/],
