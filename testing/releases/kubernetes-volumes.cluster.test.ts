@@ -22,7 +22,7 @@ import { NEEDS_RELEASES, OLDER, type EarlierRelease } from './on-cluster.ts';
  * docs/guides/upgrade.md. HOLDFAST_RELEASE selects one version.
  */
 
-const installation = new Installation('holdfast-upgrade');
+let installation: Installation;
 
 const passwords = async (): Promise<Secrets> => (await secretStore(installation).read()).value;
 
@@ -87,6 +87,9 @@ const CASES: Readonly<
 
 async function upgrade(t: TestContext, release: EarlierRelease): Promise<void> {
   const { underLoad, last } = CASES[release.version] ?? {};
+  // A namespace for each release: where DNS is cached, the gateways of 0.3.0 never start if their
+  // members' names have just had other addresses.
+  installation = new Installation(`holdfast-upgrade-${release.version.replaceAll('.', '-')}`);
   await installation.prepare(t);
   await installation.synthWith(release);
   await installation.apply();
