@@ -52,11 +52,11 @@ test('a newly started operator waits three seconds before it takes a lease that 
 test('the operator that holds the Lease renews it every 500 ms, and a standby operator polls it only when a renewal is overdue', () => {
   assert.deepEqual(
     [599, 600].map((now) => nextStep(standing(0), now)),
-    ['wait', 'look'],
+    ['wait', 'poll'],
   );
   assert.deepEqual(
     [849, 850].map((now) => nextStep(seen(standing(0), theirs('1'), 600), now)),
-    ['wait', 'look'],
+    ['wait', 'poll'],
   );
   assert.deepEqual(
     [499, 500].map((now) => nextStep(acting(holding(0), 'acts', 0), now)),
@@ -122,7 +122,7 @@ test('an operator releases the Kubernetes Lease after five seconds if it cannot 
 test('an operator that was frozen while holding the lease retakes the lease only if no other operator has taken it', () => {
   const slept = acting(holding(0), 'acts', 0);
   assert.equal(holds(slept, 60_000), false);
-  assert.equal(nextStep(slept, 60_000), 'look');
+  assert.equal(nextStep(slept, 60_000), 'poll');
   assert.equal(nextStep(seen(slept, theirs('9'), 60_000), 60_001), 'wait');
   assert.equal(nextStep(seen(slept, ours('1'), 60_000), 60_001), 'take');
 });
