@@ -216,13 +216,28 @@ test('a failover releases the row locks of a partially received transaction', LI
       allSay('SELECT COUNT(*) = 50000 AS yes FROM holdfast.large').catch(() => false),
     STRICT,
   );
-  void writer.query('UPDATE holdfast.large SET n = 1').catch(() => undefined);
-  while (
-    !(await allSay(`SELECT QUEUEING_TRANSACTION <> '' AS yes
-    FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''`))
-  );
+  // The transaction is larger than the socket buffers. So it stays half sent while the replicas are
+  // frozen, and half received once the primary is frozen instead.
+  const followers = replicas(old);
+  const observer = await old.connect('operator');
+  await writer.query('BEGIN');
+  for (const n of [3, 1]) await writer.query(`UPDATE holdfast.large SET n = ${n}`);
+  await Promise.all(followers.map((member) => member.freeze()));
+  void writer.query('COMMIT').catch(() => undefined);
+  const isHalfSent = async () => {
+    const [threads] = await observer.query(`SELECT 1 FROM performance_schema.processlist
+      WHERE STATE = 'Sending binlog event to replica'
+        OR (INFO = 'COMMIT' AND STATE LIKE 'Waiting for semi-sync ACK%')`);
+    return threads.length === 3;
+  };
+  await waitFor('the primary to send the transaction', isHalfSent, STRICT);
+  await old.freeze();
+  await Promise.all(followers.map((member) => member.thaw()));
+  const queueing = `SELECT QUEUEING_TRANSACTION <> '' AS yes
+    FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''`;
+  await waitFor('both replicas to have a part', () => allSay(queueing), STRICT);
   await old.kill('SIGKILL');
-  for (const connection of [writer, ...readers]) connection.destroy();
+  for (const connection of [writer, observer, ...readers]) connection.destroy();
   await anotherPrimary(operator, old.name);
   const change = () =>
     primary().run(
