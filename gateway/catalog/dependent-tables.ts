@@ -23,8 +23,6 @@ const CACHE_MS = 1000;
 const CACHE_FACTOR = 20;
 /** Without DDL, {@link DependentTables.known} keeps a list this many times longer. */
 const BACKGROUND_FACTOR = 10;
-/** DDL waits for a listing that takes no longer than this. */
-const QUICK_MS = 500;
 
 export interface Dependencies {
   /** The global value of each variable, spelled as in session tracking. */
@@ -126,12 +124,14 @@ export class DependentTables {
     this.invalidatedAt = performance.now();
   }
 
-  /** Discards the list, and waits for the next one only if listing is quick. Never rejects. */
+  /**
+   * Discards the list, and waits for the next one, however slow: a write is refused only for a table
+   * that is listed. Never rejects.
+   */
   async reload(): Promise<void> {
     this.invalidate();
     const time = this.invalidatedAt;
-    if ((this.#cached?.cacheMs ?? 0) <= QUICK_MS * CACHE_FACTOR)
-      await this.#list().catch(() => undefined);
+    await this.#list().catch(() => undefined);
     this.#changedAt = Math.max(this.#changedAt, time);
   }
 

@@ -21,8 +21,8 @@ const POLL_MS = 1000;
 const PAUSE_FACTOR = 50;
 /** Listings pause during a rest only if they take less than this. */
 const QUICK_MS = 50;
-/** The longest wait of a statement for the first listing after a rest. */
-const CATCH_UP_MS = 1000;
+/** The longest wait for a listing on the read port, which must not depend on the primary. */
+const READERS_WAIT_MS = 1000;
 const MAX_SOUGHT_NAMES = 10_000;
 
 interface Options {
@@ -31,6 +31,14 @@ interface Options {
   readonly metrics: GatewayMetrics;
   readonly log: Log;
 }
+
+type Wait = Readonly<Record<'ofReaders' | 'ofWriters', Promise<void>>>;
+
+/** Writers wait however slow the listing is, because only a listed program can be refused. */
+const waitFor = (listing: Promise<void>): Wait => ({
+  ofReaders: Promise.race([listing, sleep(READERS_WAIT_MS, undefined, { ref: false })]),
+  ofWriters: listing,
+});
 
 /**
  * Lists a shard's stored programs, to find those that can change session state without the gateway
@@ -59,7 +67,7 @@ export class StoredPrograms {
   #isStale = true;
   /** The unlisted names that statements have called. Most belong to built-in functions. */
   readonly #sought = new Set<string>();
-  #catchingUp: Promise<void> | undefined;
+  #catchingUp: Wait | undefined;
   /** This shard's contribution to the `stateful_databases` gauge. */
   #stateful = 0;
 
@@ -98,27 +106,33 @@ export class StoredPrograms {
   }
 
   /** @returns a promise if a statement must wait for the first listing after a rest. It never rejects */
-  catchUp(): Promise<void> | undefined {
-    if (!this.#isStale) return this.#catchingUp;
-    this.#isStale = false;
-    this.#catchingUp = this.#refreshInTime().then(() => {
-      this.#catchingUp = undefined;
-    });
-    return this.#catchingUp;
+  catchUp(isReadOnly: boolean): Promise<void> | undefined {
+    if (this.#isStale) {
+      this.#isStale = false;
+      const wait = waitFor(this.refresh());
+      this.#catchingUp = wait;
+      void wait.ofWriters.finally(() => {
+        if (this.#catchingUp === wait) this.#catchingUp = undefined;
+      });
+    }
+    return isReadOnly ? this.#catchingUp?.ofReaders : this.#catchingUp?.ofWriters;
   }
 
   /**
    * Lists the programs again the first time that a statement calls an unlisted name.
    * @returns a promise if the statement must wait. It never rejects
    */
-  discover({ routines }: Statement): Promise<void> | undefined {
+  discover({ routines }: Statement, isReadOnly: boolean): Promise<void> | undefined {
     if (routines === undefined) return undefined;
     const isNew = (name: string): boolean => !this.#sought.has(name) && !this.catalog.has(name);
     if (!routines.some(isNew)) return undefined;
-    return this.#refreshInTime().then(() => {
-      if (this.#sought.size > MAX_SOUGHT_NAMES) this.#sought.clear();
-      for (const name of routines.filter(isNew)) this.#sought.add(name);
-    });
+    const { ofReaders, ofWriters } = waitFor(
+      this.refresh().then(() => {
+        if (this.#sought.size > MAX_SOUGHT_NAMES) this.#sought.clear();
+        for (const name of routines.filter(isNew)) this.#sought.add(name);
+      }),
+    );
+    return isReadOnly ? ofReaders : ofWriters;
   }
 
   /** Ensures that later statements see a listing that began after this call. Never rejects. */
@@ -126,10 +140,6 @@ export class StoredPrograms {
     const time = performance.now();
     if (this.#isWatching && !this.#isStale) await this.refresh();
     if (this.listedAt < time) this.#isStale = true;
-  }
-
-  #refreshInTime(): Promise<void> {
-    return Promise.race([this.refresh(), sleep(CATCH_UP_MS, undefined, { ref: false })]);
   }
 
   /**

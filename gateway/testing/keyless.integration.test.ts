@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
+import { USERS } from '../../common/names.ts';
+import { LIST_DEPENDENT_TABLES, LIST_PROGRAMS, LIST_ROUTINES } from '../procedures/lists.ts';
 import { rows, run } from './queries.ts';
 import { bed, onEachMember, session } from './shared-bed.ts';
 
@@ -107,4 +109,27 @@ test('only the writes that could change a TEXT column twice need a key', async (
     assert.deepEqual(stored, [['page a.!'], ['second!'], ['third!']]);
   await run(connection, 'ALTER TABLE page DROP PRIMARY KEY, DROP KEY name');
   await assert.rejects(connection.query(append), { errno: 1235 });
+});
+
+/** Delays one of the gateway's listings, as thousands of tables or a busy primary would. */
+async function slowDown(listing: string, seconds: number) {
+  using operator = await (await bed.primary()).connect('operator');
+  await operator.query(`DROP PROCEDURE ${listing}`);
+  await operator.query(LIST_ROUTINES[listing].replace(/END$/, `DO SLEEP(${seconds}); END`));
+  await operator.query(`GRANT EXECUTE ON PROCEDURE ${listing} TO ${USERS.service}`);
+}
+
+test('every gateway refuses a write to a new table or by a new program although listing is slow', async () => {
+  await bed.startGateway(1);
+  const sessions = [await bed.connectTo(0), await bed.connectTo(1)];
+  const assertRefused = (sql: string) =>
+    Promise.all(sessions.map((one) => assert.rejects(one.query(sql), { errno: 1235 })));
+  const append = "UPDATE slow_2 SET v = CONCAT(v, '!')";
+  await slowDown(LIST_DEPENDENT_TABLES, 0.6);
+  await run(sessions[0], 'CREATE TABLE slow_1 (v TEXT)', 'CREATE TABLE slow_2 (v TEXT)');
+  await assertRefused(append);
+  await slowDown(LIST_PROGRAMS, 1.5);
+  const direct = await bed.connect({ port: (await bed.primary()).port });
+  await run(direct, `CREATE PROCEDURE slow_append() ${append}`);
+  await assertRefused('CALL slow_append()');
 });

@@ -125,7 +125,7 @@ export class Commands {
   #wake(): Promise<void> | undefined {
     const { context, identity } = this.coordinator.connector;
     context.activity.note();
-    const catchingUp = context.programs.catchUp();
+    const catchingUp = context.programs.catchUp(identity.isReadOnly);
     // A frozen primary delays both, so they must not wait in sequence.
     if (catchingUp !== undefined && identity.isReadOnly) void context.replicas.use();
     return catchingUp;

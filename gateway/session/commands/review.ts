@@ -54,7 +54,8 @@ export class Review {
   serve(command: Command): Promise<Packets> {
     const { statement } = command;
     if (statement === undefined) return this.#coordinator.serve(command);
-    const listing = this.#coordinator.connector.context.programs.discover(statement);
+    const { context, identity } = this.#coordinator.connector;
+    const listing = context.programs.discover(statement, identity.isReadOnly);
     return listing?.then(() => this.#serve(command, statement)) ?? this.#serve(command, statement);
   }
 
@@ -145,9 +146,8 @@ export class Review {
         programs.catalog.may(effect, { kind: 'other', names }, recorder.state.schema),
       );
     const addsExpression = mayDefine && definesExpression(hidden);
-    const affectsSearch = this.#changes('needingKey', mayNeedKey, statement, hidden);
     if (
-      affectsSearch ||
+      this.#changes('needingKey', mayNeedKey, statement, hidden) ||
       needsAnnouncement === true ||
       wrapsProgram ||
       addsExpression ||
@@ -155,8 +155,6 @@ export class Review {
       this.#leadsToTable(statement)
     )
       await announcements.announce();
-    // Nothing else keeps the next update from stopping the replicas, so even a slow listing is awaited.
-    if (affectsSearch) await dependentTables.read().catch(() => undefined);
   }
 
   /**
