@@ -31,6 +31,8 @@ import { migration } from './cases/migration.ts';
 import { PEER_CASES } from './cases/peers.ts';
 import { recovery } from './cases/recovery.ts';
 import { replay } from './cases/replay.ts';
+import { statements } from './cases/statements.ts';
+import { tenants } from './cases/tenants.ts';
 import { verify } from './cases/verify.ts';
 import { workingSet } from './cases/working-set.ts';
 import { HEADS, rowsOf, type CaseResult } from './results.ts';
@@ -52,6 +54,8 @@ const CASES: readonly Case[] = [
   recovery,
   migration,
   migrationPause,
+  statements,
+  tenants,
   ...PEER_CASES,
 ];
 
