@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync } from 'node:fs';
 import { request, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -92,8 +92,12 @@ suite('nginx on a small volume', { concurrency: true }, () => {
     await sleep(2500);
     // nginx neither counts nor deletes the temporary file of a worker that was killed.
     const left = `${'0'.repeat(32)}.0000000001`;
-    writeFileSync(join(cache, left), Buffer.alloc(330 * MIB));
-    await untilCached();
+    // The watchdog checks the size between the two parts, and the second is too small to matter alone.
+    for (const mib of [310, 20]) {
+      appendFileSync(join(cache, left), Buffer.alloc(mib * MIB));
+      await untilCached();
+      await sleep(2500);
+    }
     await waitFor('the deletion', async () => !readdirSync(cache).includes(left));
     await untilCached();
   });

@@ -75,12 +75,12 @@ probe=$cache/write-test.0000000000
 margin=262144
 # A cache above this size is emptied. It exceeds max_size, and is well below the emptyDir's limit.
 largest=327680
-free=0 grown=0 has_room=no
+free=0 grown=0 used=0 has_room=no is_growing=no
 
 # Sets `free` and `has_room`, and adds the space that was used since the last call to `grown`.
 measure() {
   before=$free
-  has_room=no
+  has_room=no is_growing=no
   # The numbers are found by the percentage, because the names around them may contain spaces.
   set -f
   # shellcheck disable=SC2046
@@ -95,12 +95,14 @@ measure() {
   if [ "$free" -ge "$margin" ] || [ "$free" -ge $(($1 / 2)) ]; then has_room=yes; fi
 }
 
-# df does not show the limit of an emptyDir. du is slow, so it runs once for each 32 MiB of growth.
+# df does not show the limit of an emptyDir. du is slow, so it runs once for each 32 MiB of growth,
+# or when the growth may have passed the limit.
 is_too_large() {
-  [ "$grown" -ge 32768 ] || return 1
-  grown=0
+  [ "$grown" -ge 32768 ] || [ $((used + grown)) -gt "$largest" ] || return 1
+  grown=0 is_growing=yes
   used=$(du -sk "$cache/")
-  [ "${used%%[!0-9]*}" -gt "$largest" ]
+  used=${used%%[!0-9]*}
+  [ "${used:=0}" -gt "$largest" ]
 }
 
 # Deletes only nginx's own files, whose names begin with an MD5 hash.
@@ -125,7 +127,9 @@ check_cache() {
   done
   # An idle cache is measured only twice a minute, which saves starting df.
   # shellcheck disable=SC3013
-  if ! { [ "$has_room" = yes ] && [ "$probe" -nt "$cache/" ] && is_same_batch; }; then measure; fi
+  if ! { [ "$has_room" = yes ] && [ "$is_growing" = no ] && [ "$probe" -nt "$cache/" ] && is_same_batch; }; then
+    measure
+  fi
   if [ -L "$directory/cache-on" ] || ! is_same_batch; then
     if [ "$has_room" = no ] || is_too_large; then empty_cache; fi
   fi
