@@ -15,6 +15,7 @@ import type { Feature } from '../decide/schema/unlogged-variables.ts';
 import { ConnectionLost } from '../errors.ts';
 import { runOn } from '../members/primary.ts';
 import { LIST_DEPENDENT_TABLES, LIST_INDEXES } from '../procedures/lists.ts';
+import { inTurns, type Work } from '../turns.ts';
 import { fragileTablesIn } from './fragile-tables.ts';
 
 const LIST_MS = 30_000;
@@ -75,6 +76,29 @@ const tableOf = (row: Row, feature: Feature): DependentTable => ({
   name: String(row['name']),
   feature,
 });
+
+interface Tables {
+  readonly tables: DependentTable[];
+  readonly needingKey: readonly DependentTable[];
+  readonly fragile: readonly FragileTable[];
+}
+
+/** Analyzes the two lists of tables that `LIST_DEPENDENT_TABLES` returns. */
+function* tablesIn(withExpressions: readonly Row[], withIndexes: readonly Row[]): Work<Tables> {
+  const having = (flag: string, feature: Feature): readonly DependentTable[] =>
+    withIndexes.filter((row) => Number(row[flag]) === 1).map((row) => tableOf(row, feature));
+  const needingKey = [...having('hasFulltext', 'search'), ...having('hasSpatial', 'search')];
+  const tables: DependentTable[] = [];
+  for (const row of withExpressions) {
+    const features = featuresIn(row['definition']);
+    tables.push(...features.map((feature) => tableOf(row, feature)));
+    if (Number(row['hasStored']) === 1 && features.includes('zone'))
+      needingKey.push(tableOf(row, 'search'));
+    yield;
+  }
+  const fragile = yield* fragileTablesIn(withExpressions, withIndexes);
+  return { tables: [...tables, ...having('hasFulltext', 'fulltext')], needingKey, fragile };
+}
 
 const byName = <Table extends DependentTable>(tables: readonly Table[]): TablesByName<Table> =>
   Map.groupBy(tables, ({ name }) => keyOf(name));
@@ -175,22 +199,7 @@ export class DependentTables {
       LIST_MS,
     );
     const [[globals = {}] = [], withExpressions = [], withIndexes = []] = sets;
-    const having = (flag: string, feature: Feature): readonly DependentTable[] =>
-      withIndexes.filter((row) => Number(row[flag]) === 1).map((row) => tableOf(row, feature));
-    const withStored = withExpressions.filter(
-      (row) => Number(row['hasStored']) === 1 && featuresIn(row['definition']).includes('zone'),
-    );
-    const needingKey = [
-      ...having('hasFulltext', 'search'),
-      ...having('hasSpatial', 'search'),
-      ...withStored.map((row) => tableOf(row, 'search')),
-    ];
-    const tables = [
-      ...withExpressions.flatMap((row) =>
-        featuresIn(row['definition']).map((feature) => tableOf(row, feature)),
-      ),
-      ...having('hasFulltext', 'fulltext'),
-    ];
+    const { tables, needingKey, fragile } = await inTurns(tablesIn(withExpressions, withIndexes));
     for (const row of withIndexes) {
       if (Number(row['hasSpatial']) === 0 || Number(row['hasKey']) === 1) continue;
       const table = tableOf(row, 'search');
@@ -203,7 +212,7 @@ export class DependentTables {
       byMode: byName(tables.filter(({ feature }) => feature === 'programMode')),
       needingKey: byName(needingKey),
       appendOnly: byName(tables.filter(({ feature }) => feature === 'search')),
-      fragile: byName(fragileTablesIn(withExpressions, withIndexes)),
+      fragile: byName(fragile),
       beganAt,
       cacheMs: Math.max(CACHE_MS, (performance.now() - beganAt) * CACHE_FACTOR),
     };

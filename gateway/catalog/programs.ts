@@ -1,16 +1,17 @@
-import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Log } from '../../common/mysql-client/log.ts';
 import { msUntilTick } from '../../common/mysql-client/topology/pace.ts';
 import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
 import type { Activity } from '../activity.ts';
 import { coalesced } from '../coalesced.ts';
-import { Catalog, type Hazard, type Program } from '../decide/schema/programs.ts';
+import { Catalog, type Program } from '../decide/schema/programs.ts';
 import type { Statement } from '../decide/statements/statement.ts';
 import { ConnectionLost } from '../errors.ts';
 import { runOn } from '../members/primary.ts';
 import type { GatewayMetrics } from '../monitoring/metrics.ts';
 import { LIST_PROGRAMS } from '../procedures/lists.ts';
+import { inTurns, type Work } from '../turns.ts';
+import { Hazards } from './hazards.ts';
 
 const LIST_MS = 30_000;
 const POLL_MS = 1000;
@@ -50,29 +51,25 @@ export class StoredPrograms {
    * The most recent list of stored programs. `listedAt` is `performance.now()` just before the list
    * was read.
    */
-  catalog = new Catalog([]);
+  catalog = new Catalog();
   listedAt = -Infinity;
+  readonly hazards: Hazards;
   readonly #options: Options;
-  /**
-   * Every stored program seen so far that can leave untracked session state. Dropped programs stay
-   * in this map, because a session keeps that state after the program is dropped.
-   */
-  readonly #seen = new Map<string, { readonly hazard: Hazard; goneAt: number }>();
   #latest: { readonly epoch: number; readonly done: Promise<void> } | undefined;
   /** The primary's epoch when the stored programs were last requested. */
   #epoch = Infinity;
-  #digest = '';
+  /** Settles when the listings so far have been adopted, one after another. */
+  #adopted: Promise<unknown> = Promise.resolve();
   #isWatching = false;
   /** Whether a listing was left out because no client was working. */
   #isStale = true;
   /** The unlisted names that statements have called. Most belong to built-in functions. */
   readonly #sought = new Set<string>();
   #catchingUp: Wait | undefined;
-  /** This shard's contribution to the `stateful_databases` gauge. */
-  #stateful = 0;
 
   constructor(options: Options) {
     this.#options = options;
+    this.hazards = new Hazards(options.log, options.metrics);
     options.topology.onChange(() => this.#listAhead());
   }
 
@@ -101,7 +98,7 @@ export class StoredPrograms {
         await sleep(msUntilTick(), undefined, { ref: false });
       }
     }
-    this.#seen.clear();
+    this.hazards.forgetDropped();
     this.#isWatching = false;
   }
 
@@ -140,17 +137,6 @@ export class StoredPrograms {
     const time = performance.now();
     if (this.#isWatching && !this.#isStale) await this.refresh();
     if (this.listedAt < time) this.#isStale = true;
-  }
-
-  /**
-   * Returns the stored programs that have existed since `time`, and that can change a session's
-   * state without the gateway noticing.
-   * @param time `performance.now()` before the session's first statement
-   */
-  hazardsSince(time: number): readonly Hazard[] {
-    return [...this.#seen.values()]
-      .filter(({ goneAt }) => goneAt > time)
-      .map(({ hazard }) => hazard);
   }
 
   /**
@@ -204,38 +190,17 @@ export class StoredPrograms {
       `CALL ${LIST_PROGRAMS}()`,
       LIST_MS,
     );
-    if (at < this.listedAt) return;
-    const digest = hash('sha256', JSON.stringify(sets));
-    if (digest !== this.#digest) this.catalog = new Catalog(sets.flat() as unknown as Program[]);
-    this.#digest = digest;
-    this.listedAt = at;
-    this.#remember(this.catalog.hazards);
+    const programs = sets.flat() as unknown as readonly Program[];
+    const adopted = this.#adopted.then(() => inTurns(this.#adopt(programs, at)));
+    this.#adopted = adopted.catch(() => undefined);
+    await adopted;
   }
 
-  #remember(hazards: readonly Hazard[]): void {
-    const { log, metrics } = this.#options;
-    const current = new Map(
-      hazards.map((one) => [JSON.stringify([one.kind, one.schema, one.handle]), one]),
-    );
-    for (const [key, one] of this.#seen)
-      if (!current.has(key)) one.goneAt = Math.min(one.goneAt, performance.now());
-    for (const [key, hazard] of current) {
-      if (this.#seen.get(key)?.goneAt === Infinity) continue;
-      this.#seen.set(key, { hazard, goneAt: Infinity });
-      const { kind, schema, handle, source } = hazard;
-      if (kind === 'procedure')
-        log.warn(
-          { schema },
-          `A failover will close the connections that have called ${handle}: ${source} has a PREPARE without a DEALLOCATE`,
-        );
-      else
-        log.info(
-          { schema },
-          `Inspecting sessions after each use of ${handle}: ${source} can change them`,
-        );
-    }
-    const { size } = new Set(hazards.map(({ schema }) => schema));
-    metrics.statefulDatabases.inc(size - this.#stateful);
-    this.#stateful = size;
+  *#adopt(programs: readonly Program[], listedAt: number): Work<void> {
+    if (listedAt < this.listedAt) return;
+    const catalog = yield* this.catalog.replacedBy(programs);
+    if (catalog !== this.catalog) yield* this.hazards.update(catalog.hazards);
+    this.catalog = catalog;
+    this.listedAt = listedAt;
   }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { described } from '../testing/described.ts';
-import { Catalog, type Program } from './schema/programs.ts';
+import { catalogOf, described } from '../testing/described.ts';
+import type { Program } from './schema/programs.ts';
 import { isSafeToRepeat } from './warming.ts';
 
 const program = (kind: Program['kind'], name: string, body: string): Program => ({
@@ -12,7 +12,7 @@ const program = (kind: Program['kind'], name: string, body: string): Program => 
   body,
 });
 
-const CATALOG = new Catalog([
+const CATALOG = catalogOf([
   program('view', 'totals', 'select sum(`shop`.`t`.`n`) AS `n` from `shop`.`t`'),
   program('view', 'locking', "select get_lock('x',0) AS `held` from `shop`.`t`"),
   program('view', 'nested', 'select `locking`.`held` AS `held` from `shop`.`locking`'),

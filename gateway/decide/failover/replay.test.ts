@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { described } from '../../testing/described.ts';
-import { Catalog, type Program } from '../schema/programs.ts';
+import { catalogOf, described } from '../../testing/described.ts';
+import type { Program } from '../schema/programs.ts';
 import { mayForceId } from './replay.ts';
 
 const AUDIT = 'INSERT INTO audit (of) VALUES (NEW.id)';
@@ -14,7 +14,7 @@ const trigger = (handle: string, timing: string, body: string): Program => ({
   body,
   autoColumn: '1 id',
 });
-const catalog = new Catalog([
+const catalog = catalogOf([
   trigger('early', 'BEFORE INSERT', AUDIT),
   trigger('late', 'AFTER INSERT', AUDIT),
   trigger('keyed', 'AFTER INSERT', AUDIT),

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { catalogOf } from '../../testing/described.ts';
+import { atOnce } from '../../turns.ts';
 import { effectsOf } from './effects.ts';
-import { Catalog, type Program } from './programs.ts';
+import type { Program } from './programs.ts';
 
 for (const [body, expected] of [
   ["RETURN GET_LOCK('a', 0)", true],
@@ -26,7 +28,7 @@ const program = (kind: Program['kind'], qualified: string, body: string): Progra
   const [schema = '', name = ''] = qualified.split('.');
   return { schema, name, kind, handle: name, body };
 };
-const hazardsOf = (programs: Program[]) => new Catalog(programs).hazards;
+const hazardsOf = (programs: Program[]) => catalogOf(programs).hazards;
 const LOCKING = program('procedure', 'a.take', "DO GET_LOCK('x', 0)");
 
 test('a procedure that calls GET_LOCK() is not flagged as leaving untracked session state, unless another stored program calls it', () => {
@@ -69,11 +71,46 @@ test("a stored program's use of LAST_INSERT_ID() is detected, and LAST_INSERT_ID
 });
 
 test("the gateway looks up a statement's stored programs in the default schema, and in every schema that the statement names", () => {
-  const catalog = new Catalog(
-    ['a.F', 'b.f', 'a.größe'].map((name) => program('function', name, '')),
-  );
+  const catalog = catalogOf(['a.F', 'b.f', 'a.größe'].map((name) => program('function', name, '')));
   const named = (...names: string[]) =>
     catalog.namedBy(new Set(names), 'a').map(({ schema, name }) => `${schema}.${name}`);
   assert.deepEqual([named('g'), named('f'), named('b', 'f')], [[], ['a.F'], ['a.F', 'b.f']]);
   assert.deepEqual(named(Buffer.from('größe').toString('latin1')), ['a.größe']);
+});
+
+test('tenants whose schemas have hyphens in their names do not share their programs', () => {
+  const catalog = catalogOf(
+    ['t-1', 't-2']
+      .flatMap((schema) => [
+        program('function', `${schema}.f`, 'RETURN g()'),
+        program('function', `${schema}.g`, schema === 't-1' ? 'RETURN `t-3`.h()' : 'RETURN 1'),
+      ])
+      .concat(program('function', 't-3.h', 'RETURN 1')),
+  );
+  const reached = (schema: string) =>
+    catalog.reachedBy(new Set(['f']), schema).map((one) => `${one.schema}.${one.name}`);
+  assert.deepEqual(reached('t-1'), ['t-1.f', 't-1.g', 't-3.h']);
+  assert.deepEqual(reached('T-2'), ['t-2.f', 't-2.g']);
+});
+
+test('a new listing keeps the catalog if nothing has changed, and otherwise leaves the old one intact', () => {
+  const caller = program('function', 'a.f', 'CALL take()');
+  const old = catalogOf([caller, LOCKING]);
+  assert.equal(atOnce(old.replacedBy([{ ...caller }, { ...LOCKING }])), old);
+  assert.deepEqual(atOnce(old.replacedBy([caller, { ...LOCKING, body: 'DO 1' }])).hazards, []);
+  assert.deepEqual(
+    old.hazards.map(({ handle }) => handle),
+    ['f'],
+  );
+});
+
+test('the steps of building a catalog grow linearly with the number of tenants', () => {
+  const stepsFor = (tenants: number) => {
+    const programs = Array.from({ length: tenants }, (_, n) => [
+      program('trigger', `t-${n}.item`, 'DELETE FROM log'),
+      program('trigger', `t-${n}.log`, 'DO @n := 1'),
+    ]);
+    return [...catalogOf([]).replacedBy(programs.flat())].length;
+  };
+  assert.deepEqual([stepsFor(100), stepsFor(1000)], [700, 7000]);
 });

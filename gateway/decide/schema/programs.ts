@@ -1,3 +1,4 @@
+import type { Work } from '../../turns.ts';
 import type { Statement } from '../statements/statement.ts';
 import type { Targets } from '../statements/targets.ts';
 import { effectsOf, RESULTS, type Body, type Effect } from './effects.ts';
@@ -46,30 +47,44 @@ export const isPlain = (name: string): boolean => /^[a-z_]\w*$/i.test(name);
 /** The lookup key of a name: its lowercase form, or `?` if it is not a plain ASCII identifier. */
 export const keyOf = (name: string): string => (isPlain(name) ? name.toLowerCase() : '?');
 
-/**
- * Whether statements may refer to a stored program: `keys` must contain both the program's schema
- * and its `handle`, the name through which a statement invokes the program.
- * @param keys the statements' identifiers and default schemas, normalized by {@link keyOf}
- */
-export const isNamedBy = (
-  keys: ReadonlySet<string>,
-  { schema, handle }: Pick<Program, 'schema' | 'handle'>,
-): boolean => keys.has(keyOf(handle)) && keys.has(keyOf(schema));
+/** Like {@link keyOf}, for a name that is known exactly, such as the default schema `tenant-1`. */
+const exactKeyOf = (name: string): string => (/^[\w$. -]+$/.test(name) ? name.toLowerCase() : '?');
 
-const mentions = ({ names, body }: AnalyzedProgram, name: string): boolean =>
-  isPlain(name)
-    ? names.has(name.toLowerCase())
-    : name.split('`').every((part) => body.toLowerCase().includes(part.toLowerCase()));
-
-/**
- * The stored programs that a statement may refer to. `keys` holds the statement's normalized
- * identifiers. `programs` holds the programs, from all schemas, whose {@link Program.handle}
- * matches one of those identifiers.
- */
-interface Lookup {
-  readonly keys: ReadonlySet<string>;
-  readonly programs: readonly AnalyzedProgram[];
+/** Returns a test of whether a program's body may contain a name. */
+function mentionsOf({ names, body }: AnalyzedProgram): (name: string) => boolean {
+  let text: string | undefined;
+  return (name) => {
+    const lowercase = name.toLowerCase();
+    if (isPlain(name)) return names.has(lowercase);
+    return lowercase.split('`').every((part) => (text ??= body.toLowerCase()).includes(part));
+  };
 }
+
+/** The identifiers of a statement that are handles of stored programs, and the schemas that it names. */
+interface Lookup {
+  readonly handles: readonly string[];
+  readonly schemas: readonly Schema[];
+}
+
+interface Schema {
+  readonly name: string;
+  readonly byHandle: Map<string, AnalyzedProgram[]>;
+}
+
+function append<Key, Value>(map: Map<Key, Value[]>, key: Key, value: Value): void {
+  const values = map.get(key);
+  if (values === undefined) map.set(key, [value]);
+  else values.push(value);
+}
+
+const programsIn = (
+  schemas: Iterable<Schema>,
+  handles: readonly string[],
+): readonly AnalyzedProgram[] =>
+  [...schemas].flatMap(({ byHandle }) => handles.flatMap((key) => byHandle.get(key) ?? []));
+
+const isSame = (a: Program, b: Program | undefined): boolean =>
+  (Object.keys(a) as (keyof Program)[]).every((field) => a[field] === b?.[field]);
 
 const WRITING_WORDS = new Set(['insert', 'replace', 'update', 'delete']);
 /** Matches a write, but not the string functions `INSERT()` and `REPLACE()`. */
@@ -78,20 +93,25 @@ const WRITING_STATEMENT = /(?:update|delete)\b|(?:insert|replace)\b(?!\s*\()/i;
 export const writes = ({ kind, names, body }: AnalyzedProgram): boolean =>
   kind !== 'view' && !names.isDisjointFrom(WRITING_WORDS) && WRITING_STATEMENT.test(body);
 
-const NO_PROGRAMS: Lookup = { keys: new Set(), programs: [] };
+const NONE: readonly AnalyzedProgram[] = [];
 
 /**
  * The stored programs of a shard. One program is assumed to call another if its body contains an
  * identifier that could refer to the other program.
  */
 export class Catalog {
-  readonly hazards: readonly Hazard[];
-  /** The session values, such as `ROW_COUNT()`, that at least one stored program reads. */
-  readonly results: readonly (typeof RESULTS)[number][];
+  readonly #all: AnalyzedProgram[] = [];
+  readonly #hazards: Hazard[] = [];
   /** The combined effects of all programs. */
-  readonly #effects: ReadonlySet<Effect>;
-  readonly #byHandle: ReadonlyMap<string, readonly AnalyzedProgram[]>;
-  readonly #callees: ReadonlyMap<AnalyzedProgram, readonly AnalyzedProgram[]>;
+  readonly #effects = new Set<Effect>();
+  #results: readonly (typeof RESULTS)[number][] = [];
+  /** The analysis of each distinct body, because tenant schemas often have identical programs. */
+  readonly #bodies = new Map<string, Body>();
+  readonly #handles = new Set<string>();
+  readonly #schemas = new Map<string, Schema>();
+  /** Each schema is listed under both {@link keyOf} and {@link exactKeyOf} its name. */
+  readonly #schemasByKey = new Map<string, Schema[]>();
+  readonly #callees = new Map<AnalyzedProgram, readonly AnalyzedProgram[]>();
   /**
    * Caches which stored programs a statement names. The key is the Set object that holds the
    * statement's identifiers. All executions of a prepared statement share one Set, as do queries
@@ -99,27 +119,39 @@ export class Catalog {
    */
   readonly #lookups = new WeakMap<ReadonlySet<string>, Lookup>();
 
-  constructor(programs: readonly Program[]) {
-    // Analyze each distinct body once, because tenant schemas often have identical programs.
-    const bodies = new Map<string, Body>();
-    const all = programs.map((program): AnalyzedProgram => {
-      const key = `${program.kind} ${program.body}`;
-      const body = bodies.get(key) ?? effectsOf(program.body, program.kind === 'view');
-      bodies.set(key, body);
-      const effects = new Map(body.effects.values().map((effect) => [effect, program]));
-      return { ...program, names: body.names, targets: body.targets, effects };
-    });
-    this.#byHandle = Map.groupBy(all, ({ handle }) => keyOf(handle));
-    this.#callees = new Map(all.map((caller) => [caller, this.#findCallees(caller)]));
-    this.#propagate(all);
-    this.hazards = all.flatMap(hazardOf);
-    this.#effects = new Set(all.flatMap(({ effects }) => [...effects.keys()]));
-    this.results = RESULTS.filter((result) => this.#effects.has(result));
+  get hazards(): readonly Hazard[] {
+    return this.#hazards;
+  }
+
+  /** The session values, such as `ROW_COUNT()`, that at least one stored program reads. */
+  get results(): readonly (typeof RESULTS)[number][] {
+    return this.#results;
+  }
+
+  /**
+   * Builds the catalog of a new listing, and analyzes only the bodies that this one lacks.
+   * @returns this catalog if nothing has changed
+   */
+  *replacedBy(programs: readonly Program[]): Work<Catalog> {
+    if (yield* this.#equals(programs)) return this;
+    const next = new Catalog();
+    for (const program of programs) {
+      next.#add(program, this.#bodies);
+      yield;
+    }
+    yield* next.#propagate(yield* next.#link());
+    for (const program of next.#all) {
+      next.#hazards.push(...hazardOf(program));
+      for (const effect of program.effects.keys()) next.#effects.add(effect);
+      yield;
+    }
+    next.#results = RESULTS.filter((result) => next.#effects.has(result));
+    return next;
   }
 
   /** Whether any schema has a stored program that statements invoke by this name. */
   has(name: string): boolean {
-    return this.#byHandle.has(keyOf(name));
+    return this.#handles.has(keyOf(name));
   }
 
   /** Whether a statement may run a stored program that has the given effect. */
@@ -140,9 +172,11 @@ export class Catalog {
    * @param names the identifiers in the statement
    */
   namedBy(names: ReadonlySet<string>, defaultSchema: string): readonly AnalyzedProgram[] {
-    const { keys, programs } = this.#lookups.get(names) ?? this.#lookUp(names);
-    return programs.filter(
-      ({ schema }) => keyOf(schema) === keyOf(defaultSchema) || keys.has(keyOf(schema)),
+    const { handles, schemas } = this.#lookups.get(names) ?? this.#lookUp(names);
+    if (handles.length === 0) return NONE;
+    return programsIn(
+      new Set([...this.#schemasOf(exactKeyOf(defaultSchema)), ...schemas]),
+      handles,
     );
   }
 
@@ -179,34 +213,88 @@ export class Catalog {
 
   #lookUp(names: ReadonlySet<string>): Lookup {
     const keys = new Set(names.values().map(keyOf));
-    const lookup = { keys, programs: [...keys].flatMap((key) => this.#byHandle.get(key) ?? []) };
-    this.#lookups.set(names, lookup.programs.length === 0 ? NO_PROGRAMS : lookup);
+    const handles = [...keys].filter((key) => this.#handles.has(key));
+    const schemas = handles.length === 0 ? [] : [...keys].flatMap((key) => this.#schemasOf(key));
+    const lookup = { handles, schemas };
+    this.#lookups.set(names, lookup);
     return lookup;
   }
 
+  #schemasOf(key: string): readonly Schema[] {
+    return this.#schemasByKey.get(key) ?? [];
+  }
+
   #calleesOf(caller: AnalyzedProgram): readonly AnalyzedProgram[] {
-    return this.#callees.get(caller) ?? [];
+    return this.#callees.get(caller) ?? NONE;
   }
 
-  #findCallees(caller: AnalyzedProgram): readonly AnalyzedProgram[] {
-    return [...caller.names, '?']
-      .flatMap((name) => this.#byHandle.get(name) ?? [])
-      .filter(({ schema }) => schema === caller.schema || mentions(caller, schema))
-      .filter(({ handle }) => mentions(caller, handle));
+  *#equals(programs: readonly Program[]): Work<boolean> {
+    if (programs.length !== this.#all.length) return false;
+    for (const [index, program] of programs.entries()) {
+      if (!isSame(program, this.#all[index])) return false;
+      yield;
+    }
+    return true;
   }
 
-  #propagate(all: readonly AnalyzedProgram[]): void {
-    const calls = all.flatMap((caller) =>
-      this.#calleesOf(caller).map((callee) => ({ caller, callee })),
-    );
-    const callsOf = Map.groupBy(calls, ({ callee }) => callee);
-    const changed = [...all];
-    // Programs appended to `changed` are visited too, so effects also reach indirect callers.
+  #add(program: Program, known: ReadonlyMap<string, Body>): void {
+    const key = `${program.kind} ${program.body}`;
+    const body =
+      this.#bodies.get(key) ?? known.get(key) ?? effectsOf(program.body, program.kind === 'view');
+    this.#bodies.set(key, body);
+    const effects = new Map(body.effects.values().map((effect) => [effect, program]));
+    const analyzed = { ...program, names: body.names, targets: body.targets, effects };
+    this.#all.push(analyzed);
+    this.#handles.add(keyOf(program.handle));
+    append(this.#schemaNamed(program.schema).byHandle, keyOf(program.handle), analyzed);
+  }
+
+  #schemaNamed(name: string): Schema {
+    const known = this.#schemas.get(name);
+    if (known !== undefined) return known;
+    const schema = { name, byHandle: new Map() };
+    this.#schemas.set(name, schema);
+    for (const key of new Set([keyOf(name), exactKeyOf(name)]))
+      append(this.#schemasByKey, key, schema);
+    return schema;
+  }
+
+  /** Finds each program's callees. @returns each program's callers */
+  *#link(): Work<ReadonlyMap<AnalyzedProgram, readonly AnalyzedProgram[]>> {
+    const callers = new Map<AnalyzedProgram, AnalyzedProgram[]>();
+    // Programs with the same body share their set of names.
+    const lookups = new Map<ReadonlySet<string>, Lookup>();
+    for (const caller of this.#all) {
+      const lookup = lookups.get(caller.names) ?? this.#lookUpBody(caller);
+      lookups.set(caller.names, lookup);
+      const schemas = new Set([this.#schemaNamed(caller.schema), ...lookup.schemas]);
+      const mentions = mentionsOf(caller);
+      const callees = programsIn(schemas, lookup.handles).filter(({ handle }) => mentions(handle));
+      this.#callees.set(caller, callees);
+      for (const callee of callees) append(callers, callee, caller);
+      yield;
+    }
+    return callers;
+  }
+
+  #lookUpBody(caller: AnalyzedProgram): Lookup {
+    const keys = [...new Set([...caller.names, '?'])];
+    const handles = keys.filter((key) => this.#handles.has(key));
+    const candidates = handles.length === 0 ? [] : keys.flatMap((key) => this.#schemasOf(key));
+    const mentions = mentionsOf(caller);
+    return { handles, schemas: candidates.filter(({ name }) => mentions(name)) };
+  }
+
+  /** Gives each program the effects of its direct and indirect callees. */
+  *#propagate(callers: ReadonlyMap<AnalyzedProgram, readonly AnalyzedProgram[]>): Work<void> {
+    const changed = [...this.#all];
+    // Programs appended to `changed` are visited too.
     for (const callee of changed)
-      for (const { caller } of callsOf.get(callee) ?? []) {
+      for (const caller of callers.get(callee) ?? []) {
         const inherited = [...callee.effects].filter(([effect]) => !caller.effects.has(effect));
         for (const [effect, source] of inherited) caller.effects.set(effect, source);
         if (inherited.length > 0) changed.push(caller);
+        yield;
       }
   }
 }

@@ -1,4 +1,5 @@
 import { Tokenizer, type Dialect } from '../../../common/sql/tokenizer.ts';
+import { atOnce } from '../../turns.ts';
 import { describe } from './describe.ts';
 import type { Statement, StatementKind } from './statement.ts';
 
@@ -60,11 +61,9 @@ export class Shapes {
     const shape = sql.length > SHORT_BYTES ? undefined : shapeOf(sql, dialect);
     const known = shape === undefined ? undefined : this.#statements.get(shape);
     if (known !== undefined) return known;
-    const slices = describe(sql, dialect);
-    let slice = slices.next();
-    while (slice.done !== true) slice = slices.next();
-    if (shape !== undefined) this.#remember(shape, slice.value);
-    return slice.value;
+    const statement = atOnce(describe(sql, dialect));
+    if (shape !== undefined) this.#remember(shape, statement);
+    return statement;
   }
 
   #remember(shape: string, statement: Statement): void {

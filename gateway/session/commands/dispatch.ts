@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Dialect } from '../../../common/sql/tokenizer.ts';
 import { asksForPosition } from '../../binlog/positions.ts';
 import { Replication } from '../../binlog/replication.ts';
@@ -22,6 +21,7 @@ import {
 } from '../../protocol/query-attributes.ts';
 import type { Wire } from '../../protocol/wire.ts';
 import { withPlaceholderEngine } from '../../rewrite/view-placeholder.ts';
+import { inTurns } from '../../turns.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 import { MemoryTables } from '../state/memory-tables.ts';
 import { withoutTracking } from '../state/tracking-variables.ts';
@@ -58,15 +58,6 @@ const READ_PORT = signal(
 type Reply = Packets | Promise<Packets>;
 
 const shapes = new Shapes();
-
-/** Classifies a long query, and yields to the event loop between slices. */
-async function describeInTurns(sql: Buffer, dialect: Dialect): Promise<Statement> {
-  const slices = describe(sql, dialect);
-  for (let slice = slices.next(); ; slice = slices.next()) {
-    if (slice.done === true) return slice.value;
-    await nextTurn();
-  }
-}
 
 /** Describes COM_FIELD_LIST as a query of its table. */
 function listingColumns(packet: Buffer): Statement {
@@ -178,7 +169,7 @@ export class Commands {
   #describe(packet: Buffer): Statement | Promise<Statement> {
     const sql = packet.subarray(1);
     return sql.length > SHORT_BYTES
-      ? describeInTurns(sql, this.#dialect)
+      ? inTurns(describe(sql, this.#dialect))
       : shapes.describe(sql, this.#dialect);
   }
 

@@ -1,5 +1,5 @@
 import type { StoredPrograms } from '../../catalog/programs.ts';
-import { isNamedBy, keyOf, type Hazard } from '../../decide/schema/programs.ts';
+import { keyOf, type Hazard } from '../../decide/schema/programs.ts';
 import { MAX_NAMES } from '../../decide/statements/outline.ts';
 import type { Statement } from '../../decide/statements/statement.ts';
 
@@ -47,12 +47,10 @@ class Names {
   }
 
   hazard(): string | undefined {
-    const hazards = this.#programs
-      .hazardsSince(this.#beganAt)
-      .filter(({ kind }) => this.#kinds.includes(kind));
-    if (this.#found !== undefined || hazards.length === 0) return this.#found;
+    const { hazards } = this.#programs;
+    if (this.#found !== undefined || hazards.isEmpty) return this.#found;
     const keys = new Set([...this.#older, ...this.#recent].map(keyOf));
-    this.#found = hazards.find((hazard) => isNamedBy(keys, hazard))?.source;
+    this.#found = hazards.find(keys, this.#kinds, this.#beganAt)?.source;
     return this.#found;
   }
 }
