@@ -60,6 +60,11 @@ function routinesOf({ verb, head, calls }: Outline): Pick<Statement, 'routines'>
 const addsExpression = ({ verb, head, hasExpression }: Outline): boolean =>
   hasExpression && (verb === 'create' || verb === 'alter') && head[1] !== 'temporary';
 
+const hasOnlyKnownEffects = ({ kind, leavesState, pin, setsTracking }: Form): boolean =>
+  (kind === 'set' || kind === 'read' || kind === 'write') &&
+  leavesState !== true &&
+  (pin ?? setsTracking) === undefined;
+
 function statementOf(outline: Outline, sql: Buffer): Statement {
   const form = formOf(outline, sql);
   const { verb, names, words, calls, reads, setsLastInsertId, targets } = outline;
@@ -87,6 +92,8 @@ function statementOf(outline: Outline, sql: Buffer): Statement {
     ...(addsExpression(outline) && { needsAnnouncement: true }),
     leavesState: form.leavesState === true || assignsVariable || usesNamedLock,
     assignsVariable,
+    onlyAssigns:
+      assignsVariable && !callsRoutine && hasOnlyKnownEffects(form) ? outline.assigned : undefined,
     usesNamedLock,
     time: timeOf(outline, form, callsRoutine),
     uses,

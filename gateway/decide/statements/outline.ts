@@ -84,6 +84,8 @@ export class Outline {
    * name, which has the same syntax.
    */
   readonly userVariables = new Set<string>();
+  /** The user variables that a `SET` assigns, or that directly follow `INTO`, spelled as in the SQL. */
+  readonly assigned = new Set<string>();
   /** Whether the statement assigns a user variable with `SET`, `:=` or `INTO`. */
   assignsUserVariable = false;
   setsLastInsertId = false;
@@ -147,7 +149,7 @@ export class Outline {
     if (isName) this.#addName(text);
     else if (kind === 'symbol') this.#addSymbol(text);
     else if (kind === 'systemVariable') this.#isInSystemVariable = true;
-    else if (kind === 'userVariable') this.#addUserVariable(valueOf(text));
+    else if (kind === 'userVariable') this.#addUserVariable(valueOf(text), tokens);
     else if (this.#isInSystemVariable) this.#addSystemVariable(tokens.name());
     if (!isName) this.#name = undefined;
     if (text === this.verb && WRITE_VERBS.has(text)) this.targets ??= new TargetFinder();
@@ -192,12 +194,13 @@ export class Outline {
       this.verb = QUERY_VERBS.has(name) ? name : 'with';
   }
 
-  #addUserVariable(name: string): void {
+  #addUserVariable(name: string, tokens: Tokenizer): void {
     const previous = this.#previous;
     const isSet =
       this.verb === 'set' && this.#depth === 0 && (this.length === 2 || previous === ',');
-    if (isSet || previous === 'into') this.assignsUserVariable = true;
-    else this.userVariables.add(name);
+    if (!isSet && previous !== 'into') return void this.userVariables.add(name);
+    this.assignsUserVariable = true;
+    if (this.assigned.size < MAX_NAMES) this.assigned.add(tokens.content('latin1', name.length));
   }
 
   #addSystemVariable(name: string): void {

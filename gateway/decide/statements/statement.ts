@@ -162,6 +162,11 @@ export interface Statement extends Form {
       }
     | undefined;
   readonly assignsVariable?: boolean;
+  /**
+   * Set if the statement's own text leaves no state except in user variables. These are the ones
+   * that it assigns with `SET` or `INTO`, as spelled. It may also assign any of {@link variables}.
+   */
+  readonly onlyAssigns?: ReadonlySet<string> | undefined;
   /** The statement takes or releases a named lock. */
   readonly usesNamedLock?: boolean;
   /**

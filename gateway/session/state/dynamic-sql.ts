@@ -17,8 +17,8 @@ import { SessionEnded } from '../../errors.ts';
 import { stringParameters } from '../../protocol/parameters.ts';
 import { sqlOf, type Command } from '../commands/command.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
-import { selectBytes } from './inspection.ts';
 import { textOfVariable } from './inventory.ts';
+import { selectBytes } from './select.ts';
 
 const USER_VARIABLE = /(?<!@)@[`'"]?([\w$.]+)/g;
 /** The key of the statements that a procedure has prepared, and left for a later command. */

@@ -2,7 +2,7 @@ import type { Statement } from '../../decide/statements/statement.ts';
 import { ServerError } from '../../errors.ts';
 import type { Backend } from '../../members/backend.ts';
 import type { Response } from '../../protocol/response.ts';
-import { selectBytes } from './inspection.ts';
+import { selectBytes } from './select.ts';
 
 /*
  * A query's response does not always show its `FOUND_ROWS()`. The same response on another member

@@ -1,32 +1,39 @@
-import { ConnectionLost } from '../../errors.ts';
 import type { Backend } from '../../members/backend.ts';
 import { INSPECT } from '../../procedures/inspection.ts';
-import { COM, ERRNO, STATUS } from '../../protocol/constants.ts';
-import { Fields, queryPacket } from '../../protocol/packets.ts';
-import { readResponse, type Response } from '../../protocol/response.ts';
+import { STATUS } from '../../protocol/constants.ts';
 import {
   EMPTY_INVENTORY,
+  MAX_BYTES,
+  MAX_VARIABLES,
+  RESERVED,
   TEMPORARY_TABLE,
   userVariable,
   type Inventory,
   type UserVariable,
 } from './inventory.ts';
+import { asBytes, select, type Row } from './select.ts';
 
-/** Limits on the user variables that the gateway restores for one session. */
-const MAX_VARIABLES = 256;
-const MAX_BYTES = 256 * 1024;
 /** Printable ASCII names, which mean the same in every client character set. */
 const PLAIN_NAME = /^[ -_a-~]+$/;
 const PLAIN_ROLE = /^[ -~]+$/;
 
-const NULL_VALUE = 0xfb;
 const UNSIGNED_FLAG = 32;
+const FACTS = asBytes(
+  'JSON_ARRAY(CONVERT(CURRENT_ROLE() USING utf8mb4), @@collation_connection, CONVERT(LAST_INSERT_ID() USING ascii), FOUND_ROWS())',
+);
 
 /** A session's state, as read from its member between two of the client's commands. */
-export interface Inspection {
+export interface Inspection extends Facts {
   readonly inventory: Inventory;
+  /** False if only some user variables were read, and the rest of the inventory is the earlier one. */
+  readonly isComplete: boolean;
   /** Whether the `session_track_*` variables still have the gateway's values. */
   readonly isTracked: boolean;
+}
+
+/** The result of {@link FACTS}. */
+interface Facts {
+  readonly role: string;
   readonly lastInsertId: string;
   readonly foundRows: string;
   readonly collation: string;
@@ -40,78 +47,24 @@ interface Report {
   readonly isTracked: number;
 }
 
-interface Row {
-  readonly definitions: readonly Buffer[];
-  /** The row's values, with undefined for NULL. Empty if a statement failed. */
-  readonly values: readonly (Buffer | undefined)[];
-  readonly status: number;
+function factsIn(json: Buffer | undefined): Facts | undefined {
+  if (json === undefined) return undefined;
+  const values = JSON.parse(String(json)) as readonly unknown[];
+  const [role = '', collation = '', lastInsertId = '', foundRows = ''] = values.map(String);
+  return /^\d+$/.test(lastInsertId) ? { role, collation, lastInsertId, foundRows } : undefined;
 }
 
-/** Casts to binary, to avoid the conversion to `character_set_results`. */
-const asBytes = (expression: string): string => `CAST(${expression} AS BINARY)`;
-
-/**
- * Selects one row without changing the client's `FOUND_ROWS()`. Any SELECT that completes would
- * overwrite that value, so the query deliberately fails after sending the row.
- */
-function select(backend: Backend, columns: readonly string[], first?: string): Promise<Row> {
-  return readRow(backend, columns, [
-    ...(first === undefined ? [] : [first]),
-    `SELECT /*+ SET_VAR(sql_buffer_result = OFF) */ ${columns.join(', ')}
-      FROM (VALUES ROW(0), ROW(1000)) AS holdfast (n) WHERE EXP(n) LIMIT 2`,
-  ]);
+/** The four columns from which {@link variablesIn} reads a user variable. */
+function columnsOf(name: string): readonly string[] {
+  const it = `@\`${name}\``;
+  return [it, ...[it, `COLLATION(${it})`, `JSON_ARRAY(${it} * 1e0)`].map(asBytes)];
 }
 
-/**
- * Like {@link select}, but uses a UNION instead of a derived table, because MySQL refuses derived
- * tables after `XA END`. Returns raw bytes, because a UNION changes data types.
- */
-export async function selectBytes(backend: Backend, column: string): Promise<Buffer | undefined> {
-  const sql = `SELECT /*+ SET_VAR(sql_buffer_result = OFF) */ ${column}
-    UNION ALL SELECT EXP(1000 + CONNECTION_ID()) LIMIT 2`;
-  return (await readRow(backend, [column], [sql])).values[0];
-}
-
-/**
- * Runs the queries, and reads one row.
- * @param queries the last query must return the row and then fail, as in {@link select}
- */
-async function readRow(
-  backend: Backend,
-  columns: readonly string[],
-  queries: readonly string[],
-): Promise<Row> {
-  const statements = [...queries, 'SET @holdfast.report = NULL'];
-  backend.send(statements.map(queryPacket));
-  const responses: Response[] = [];
-  for (const _ of statements)
-    responses.push(await readResponse(backend, { type: COM.query, status: 0 }));
-  if (responses.some(({ error }) => error?.errno === ERRNO.serverShutdown))
-    throw new ConnectionLost();
-  const packets = responses.splice(-2, 1)[0]?.packets.payloads() ?? [];
-  const [row, end] = packets.slice(columns.length + 2);
-  const status = responses.at(-1)?.status ?? 0;
-  if (row === undefined || end === undefined || responses.some(({ error }) => error))
-    return { definitions: [], values: [], status };
-  const fields = new Fields(row);
-  const values = columns.map(() => {
-    if (row[fields.offset] !== NULL_VALUE) return fields.string();
-    fields.skip(1);
-    return undefined;
-  });
-  return { definitions: packets.slice(1), values, status };
-}
-
-async function readVariables(
-  backend: Backend,
+function variablesIn(
+  { definitions, values }: Row,
   names: readonly string[],
-): Promise<Inventory['variables'] | undefined> {
+): Inventory['variables'] | undefined {
   const variables = new Map<string, UserVariable>();
-  if (names.length === 0) return variables;
-  const columns = names
-    .map((name) => `@\`${name}\``)
-    .map((it) => [it, ...[it, `COLLATION(${it})`, `JSON_ARRAY(${it} * 1e0)`].map(asBytes)]);
-  const { definitions, values } = await select(backend, columns.flat());
   for (const [index, name] of names.entries()) {
     const definition = definitions[4 * index];
     if (definition === undefined) return undefined;
@@ -130,7 +83,11 @@ async function readVariables(
 }
 
 async function readInventory(backend: Backend, report: Report, role: string): Promise<Inventory> {
-  const holding = (held: string): Inventory => ({ ...EMPTY_INVENTORY, held });
+  const holding = (held: string, isHeldByValue = false): Inventory => ({
+    ...EMPTY_INVENTORY,
+    held,
+    isHeldByValue,
+  });
   // Null means that the Performance Schema does not show this session's state. It cannot mean "no
   // variables", because the gateway sets user variables in every session.
   if (report.hasLocks === null || report.variables === null)
@@ -138,14 +95,41 @@ async function readInventory(backend: Backend, report: Report, role: string): Pr
   if (report.hasTemporaryTables !== 0) return holding(TEMPORARY_TABLE);
   if (report.hasLocks !== 0) return holding('a named lock or a lock on the instance');
   if (!PLAIN_ROLE.test(role)) return holding('a role whose name is not ASCII');
-  const own = report.variables.filter(([name]) => !name.startsWith('holdfast.'));
-  if (own.length > MAX_VARIABLES || own.reduce((sum, [, bytes]) => sum + bytes, 0) > MAX_BYTES)
-    return holding(`over ${MAX_VARIABLES} user variables, or over ${MAX_BYTES / 1024} KiB in them`);
+  const own = report.variables.filter(([name]) => !name.startsWith(RESERVED));
+  if (own.length > MAX_VARIABLES) return holding(`over ${MAX_VARIABLES} user variables`);
   const names = own.map(([name]) => name);
   if (!names.every((name) => PLAIN_NAME.test(name)))
     return holding('a user variable whose name is not ASCII');
-  const variables = await readVariables(backend, names);
-  return variables === undefined ? holding('an unreadable user variable') : { variables, role };
+  if (own.reduce((sum, [, bytes]) => sum + bytes, 0) > MAX_BYTES)
+    return holding(`over ${MAX_BYTES / 1024} KiB in user variables`, true);
+  if (names.length === 0) return { ...EMPTY_INVENTORY, role };
+  const variables = variablesIn(await select(backend, names.flatMap(columnsOf)), names);
+  return variables ? { variables, role } : holding('an unreadable user variable', true);
+}
+
+/**
+ * Reads some user variables again, with the side effects of {@link inspect}.
+ * @param before the inventory, which must be correct except for these variables
+ * @param names variables that exist
+ * @returns undefined if only a complete inspection can tell the session's state
+ * @throws ConnectionLost
+ */
+export async function inspectVariables(
+  backend: Backend,
+  before: Inventory,
+  names: readonly string[],
+): Promise<Inspection | undefined> {
+  const sizes = names.map((name) => `IFNULL(LENGTH(@\`${name}\`), 0)`);
+  const row = await select(backend, [...names.flatMap(columnsOf), FACTS], {
+    unless: `${sizes.join(' + ')} > ${MAX_BYTES}`,
+  });
+  const [read, facts] = [variablesIn(row, names), factsIn(row.values.at(-1))];
+  if (read === undefined || facts === undefined) return undefined;
+  const variables = new Map(before.variables);
+  for (const [key, variable] of read) variables.set(key, variable);
+  const total = variables.values().reduce((sum, { bytes }) => sum + bytes, 0);
+  if (variables.size > MAX_VARIABLES || total > MAX_BYTES) return undefined;
+  return { inventory: { ...before, variables }, isComplete: false, isTracked: true, ...facts };
 }
 
 /**
@@ -163,21 +147,15 @@ export async function inspect(
   mayCommit: boolean,
 ): Promise<Inspection | undefined> {
   const isOpen = (status & STATUS.inTransaction) !== 0;
-  const facts =
-    'CONVERT(CURRENT_ROLE() USING utf8mb4), @@collation_connection, CONVERT(LAST_INSERT_ID() USING ascii), FOUND_ROWS()';
-  const row = await select(
-    backend,
-    ['@holdfast.report', `JSON_ARRAY(${facts})`].map(asBytes),
-    `SET @holdfast.report = ${INSPECT}(${isOpen || mayCommit})`,
-  );
+  const row = await select(backend, [asBytes('@holdfast.report'), FACTS], {
+    first: `SET @holdfast.report = ${INSPECT}(${isOpen || mayCommit})`,
+  });
   // End any transaction that the inspection itself began. The inspection drops a temporary table of
   // its own, which begins a transaction if autocommit is off.
   if (!isOpen && row.status & STATUS.inTransaction) await backend.query('COMMIT');
-  const [report, others] = row.values.map((value): unknown => value && JSON.parse(String(value)));
-  if (report === undefined || !Array.isArray(others)) return undefined;
-  const [role = '', collation = '', lastInsertId = '', foundRows = ''] = others.map(String);
-  if (!/^\d+$/.test(lastInsertId)) return undefined;
-  const inventory = await readInventory(backend, report as Report, role);
-  const isTracked = (report as Report).isTracked === 1;
-  return { inventory, isTracked, lastInsertId, foundRows, collation };
+  const [json, facts] = [row.values[0], factsIn(row.values[1])];
+  if (json === undefined || facts === undefined) return undefined;
+  const report = JSON.parse(String(json)) as Report;
+  const inventory = await readInventory(backend, report, facts.role);
+  return { inventory, isComplete: true, isTracked: report.isTracked === 1, ...facts };
 }

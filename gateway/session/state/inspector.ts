@@ -8,8 +8,8 @@ import type { TransactionLog } from '../transaction/log.ts';
 import type { Finding } from './finding.ts';
 import { hidesFoundRows, readFoundRows } from './found-rows.ts';
 import { handlesAfter, heldBy } from './handles.ts';
-import { inspect } from './inspection.ts';
-import { UNINSPECTED } from './inventory.ts';
+import { inspect, inspectVariables } from './inspection.ts';
+import { MAX_VARIABLES, RESERVED, UNINSPECTED, type Inventory } from './inventory.ts';
 import type { SessionState } from './state.ts';
 import { Warnings } from './warnings.ts';
 
@@ -24,14 +24,36 @@ export const isExplained = ({ kind }: Statement, { tracked }: Response): boolean
   !tracked.hasChanged || kind === 'set' || kind === 'begin';
 
 /**
+ * The state that a command may have changed without a report from session tracking: nothing, some
+ * user variables, or anything.
+ */
+type Scope = 'nothing' | readonly string[] | 'anything';
+
+/**
+ * The user variables that a successful statement may have assigned, as the member spells them.
+ * Reading a variable does not show whether it exists, so each must be known or be assigned by a SET.
+ */
+function assignedBy({ kind, onlyAssigns, variables }: Statement, known: Inventory): Scope {
+  const names = new Map<string, string>();
+  for (const name of [...(onlyAssigns ?? []), ...(variables ?? [])]) {
+    const key = name.toLowerCase();
+    const isCreated = kind === 'set' && onlyAssigns?.has(name) === true;
+    const spelling = known.variables.get(key)?.name ?? names.get(key) ?? (isCreated ? name : '');
+    if (!/^[\w$.]+$/.test(spelling) || key.startsWith(RESERVED)) return 'anything';
+    names.set(key, spelling);
+  }
+  return names.size > MAX_VARIABLES ? 'anything' : [...names.values()];
+}
+
+/**
  * Decides after which commands the gateway must query a session's locks, temporary tables, roles
  * and user variables.
  */
 export class Inspector {
   readonly #state: SessionState;
   readonly #log: TransactionLog;
-  /** Whether the command that {@link isNeededAfter} last saw needs a full inspection. */
-  #mayHaveChanged = true;
+  /** That of the command that {@link isNeededAfter} last saw. */
+  #scope: Scope = 'anything';
 
   constructor(state: SessionState, log: TransactionLog) {
     this.#state = state;
@@ -39,8 +61,8 @@ export class Inspector {
   }
 
   isNeededAfter(command: Command, response: Response, catalog: Catalog): boolean {
-    this.#mayHaveChanged = this.#mayChangeState(command, response, catalog);
-    return this.#mayHaveChanged || this.#needsFoundRows(command, response);
+    this.#scope = this.#scopeOf(command, response, catalog);
+    return this.#scope !== 'nothing' || this.#needsFoundRows(command, response);
   }
 
   /** Nothing is read after a commit, because a failure meanwhile would cost the client its response. */
@@ -49,6 +71,23 @@ export class Inspector {
     if (this.#state.pin !== undefined || this.#log.state === 'unreplayable') return false;
     const isLogged = !this.#state.isPlainAutocommit && ['write', 'batch'].includes(statement.kind);
     return (statement.kind === 'read' || isLogged) && response.tracked.gtids.length === 0;
+  }
+
+  #scopeOf(command: Command, response: Response, catalog: Catalog): Scope {
+    if (!this.#mayChangeState(command, response, catalog)) return 'nothing';
+    const { inventory, schema } = this.#state;
+    const { statement } = command;
+    const isConfined =
+      statement?.onlyAssigns !== undefined &&
+      response.error === undefined &&
+      inventory !== UNINSPECTED &&
+      isExplained(statement, response) &&
+      !catalog.may('leavesState', statement, schema);
+    if (!isConfined) return 'anything';
+    if (inventory.held === undefined) return assignedBy(statement, inventory);
+    // A pinned session is inspected only after a statement that may unpin it.
+    const mayUnpin = inventory.isHeldByValue === true || statement.names.has('autocommit');
+    return mayUnpin ? 'anything' : 'nothing';
   }
 
   #mayChangeState(command: Command, response: Response, catalog: Catalog): boolean {
@@ -83,7 +122,7 @@ export class Inspector {
    * @throws ServerError if MySQL rejects a query
    */
   async after({ backend }: Link, command: Command, response: Response): Promise<Finding> {
-    const { handles, hasNextTransaction } = this.#state;
+    const { handles, hasNextTransaction, inventory } = this.#state;
     const statement = command.statement && executedForm(command.statement, response);
     const open = statement === undefined ? handles : handlesAfter(handles, statement, response);
     // Do not query the session's state after a diagnostic statement such as SHOW WARNINGS. The
@@ -96,7 +135,8 @@ export class Inspector {
       backend,
       header === undefined ? response : { warnings: header.readUInt16LE(PREPARE_WARNINGS_OFFSET) },
     );
-    if (!this.#mayHaveChanged)
+    const scope = this.#scope;
+    if (scope === 'nothing')
       return { only: { foundRows: await readFoundRows(backend) }, overwritten: { warnings } };
     const hasEnded = statement?.kind === 'commit' || statement?.kind === 'rollback';
     const isPending =
@@ -104,7 +144,9 @@ export class Inspector {
       Boolean(response.tracked.characteristics) ||
       this.#log.state !== 'none' ||
       statement?.isSavepoint === true;
-    const inspection = await inspect(backend, response.status, hasEnded || !isPending);
+    const inspection =
+      (scope === 'anything' ? undefined : await inspectVariables(backend, inventory, scope)) ??
+      (await inspect(backend, response.status, hasEnded || !isPending));
     return { inspection, overwritten: { warnings } };
   }
 }

@@ -1,5 +1,8 @@
 /** A user variable's value, as SQL. */
 export interface UserVariable {
+  /** As the member spells it. */
+  readonly name: string;
+  readonly bytes: number;
   /** A numeric type such as `unsigned`, or the collation of a string. */
   readonly type: string;
   readonly assignment: string;
@@ -16,7 +19,15 @@ export interface Inventory {
   readonly role?: string;
   /** Describes any state that cannot be restored on another member. */
   readonly held?: string | undefined;
+  /** Whether that state is a user variable's value, which an assignment can replace. */
+  readonly isHeldByValue?: boolean;
 }
+
+/** Limits on the user variables that the gateway restores for one session. */
+export const MAX_VARIABLES = 256;
+export const MAX_BYTES = 256 * 1024;
+/** The prefix of the user variables that the gateway itself sets. */
+export const RESERVED = 'holdfast.';
 
 export const TEMPORARY_TABLE = 'a temporary table';
 
@@ -64,7 +75,8 @@ export function userVariable(name: string, reading: Reading): UserVariable | und
   if (type === undefined) return undefined;
   // Assigning NULL keeps the variable's type, so assign a value of that type first.
   const values = reading.bytes === undefined ? [sql, 'NULL'] : [sql];
-  return { type, assignment: values.map((value) => `@\`${name}\` = ${value}`).join(', ') };
+  const assignment = values.map((value) => `@\`${name}\` = ${value}`).join(', ');
+  return { name, bytes: reading.bytes?.length ?? 0, type, assignment };
 }
 
 /** The bytes of a string variable as latin1 text. Empty for any other type. */
@@ -77,6 +89,6 @@ export const restorationOf = ({ variables, role }: Inventory): readonly string[]
   ...variables.values().map(({ assignment }) => `SET ${assignment}`),
 ];
 
-export const haveSameVariables = (a: Inventory, b: Inventory, by: keyof UserVariable): boolean =>
+export const haveSameVariables = (a: Inventory, b: Inventory, by: 'type' | 'assignment'): boolean =>
   a.variables.size === b.variables.size &&
   a.variables.entries().every(([name, variable]) => b.variables.get(name)?.[by] === variable[by]);

@@ -3,7 +3,7 @@ import { SessionEnded } from '../../errors.ts';
 import type { Backend } from '../../members/backend.ts';
 import { join, queryPacket } from '../../protocol/packets.ts';
 import { TRACKER, type Change } from '../../protocol/trackers.ts';
-import { selectBytes } from './inspection.ts';
+import { selectBytes } from './select.ts';
 
 /**
  * The session tracking settings that the gateway needs, except `session_track_gtids`, which cannot

@@ -209,7 +209,7 @@ export class Recorder {
     // gateway has just read that state, so the names are no longer needed. Keep them inside a
     // transaction, though: after a failover, the transaction is replayed from the state known
     // before it began.
-    if (inspection !== undefined && !state.isInTransaction && log.state === 'none')
+    if (inspection?.isComplete === true && !state.isInTransaction && log.state === 'none')
       usedNames.inspected();
   }
 
@@ -239,8 +239,8 @@ export class Recorder {
   #noteEffects(statement: Statement, response: Response, finding: Finding | undefined): void {
     const { kind, setsLastInsertId } = statement;
     const { error, status, insertId } = response;
-    if (!this.state.isPinnedForGood)
-      this.usedNames.add(statement, this.state.schema, finding !== undefined);
+    const isInspected = finding !== undefined && finding.inspection?.isComplete !== false;
+    if (!this.state.isPinnedForGood) this.usedNames.add(statement, this.state.schema, isInspected);
     // A write that fails after accessing a table may still have changed `LAST_INSERT_ID()`. With
     // autocommit off, a table access opens a transaction, so the status flags show whether the
     // write got that far. With autocommit on, assume that it did.

@@ -43,7 +43,7 @@ const KINDS: Readonly<Record<string, readonly string[]>> = {
 /** The statements that MySQL cannot prepare. */
 const TEXT_ONLY =
   /^(?:BEGIN|SAVEPOINT|ROLLBACK|PREPARE|EXECUTE|DEALLOCATE|LOCK|UNLOCK|SHOW WARNINGS)\b/;
-const VARIABLE_COUNTS = [250, 2500, 25_000];
+const VARIABLE_COUNTS = [250, 5000];
 /** Each kind runs for this share of `--seconds`. */
 const SHARE = 1 / 40;
 
