@@ -93,6 +93,7 @@ function combine(before: Statement, next: Statement, names: ReadonlySet<string>)
     defines: undefined,
     insertion: undefined,
     listing: undefined,
+    neverCommits: undefined,
     onlyAssigns: undefined,
     readsTracking: undefined,
     releases: undefined,

@@ -40,7 +40,7 @@ const integerOf = (token = ''): number | undefined =>
 function preparationForm({ verb, head }: Outline): Form {
   const isOpen = verb === 'prepare';
   const preparations = new Map([[valueOf(head[isOpen ? 1 : 2] ?? ''), isOpen]]);
-  return { ...HIDDEN_SQL, preparations };
+  return { ...HIDDEN_SQL, preparations, neverCommits: true };
 }
 
 function insertForm({ verb, words, insert }: Outline): Form {
@@ -85,7 +85,8 @@ export const hasRows = ({ words, hasSecondTable, calls }: Outline): boolean =>
 function ddlForm(outline: Outline, sql: Buffer): Form {
   const { verb, words } = outline;
   const object = objectOf(outline) ?? '';
-  if (object === 'temporary') return STATEFUL;
+  // A query that fills the table can call a function that writes.
+  if (object === 'temporary') return { ...STATEFUL, neverCommits: !hasRows(outline) };
   if (object === 'prepare') return preparationForm(outline);
   if (!OBJECTS.has(object)) return UNKNOWN;
   const defines = PROGRAMS.find((program) => program === object);

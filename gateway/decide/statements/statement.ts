@@ -93,6 +93,8 @@ export interface Form {
    * be inspected afterward.
    */
   readonly leavesState?: boolean;
+  /** The statement is of the kind `other`, but cannot commit, even if it fails. */
+  readonly neverCommits?: boolean;
   /** The statement is allowed on the read port. */
   readonly isReadOnly?: boolean;
   readonly uses?: readonly Use[];

@@ -55,7 +55,8 @@ const WAITED_MS = 50;
  * Whether a statement may have committed without reporting a GTID, like DDL that fails after its
  * implicit commit.
  */
-function mayHideCommit({ kind }: Statement, { error, tracked }: Response): boolean {
+function mayHideCommit({ kind, neverCommits }: Statement, { error, tracked }: Response): boolean {
+  if (neverCommits === true) return false;
   if (error !== undefined) return kind !== 'read' && kind !== 'write';
   return (kind === 'ddl' || kind === 'other') && tracked.gtids.length === 0;
 }
@@ -344,7 +345,7 @@ export class Runner {
 
   #confirmationOf(statement: Statement | undefined): 'pipelined' | 'after' | undefined {
     const { state, log } = this.#recorder;
-    if (statement === undefined) return undefined;
+    if (statement === undefined || statement.neverCommits === true) return undefined;
     const { kind, pin, callsRoutine } = statement;
     if (kind === 'commit') {
       // A member that is shutting down can return OK for an unreplicated commit. So the gateway
