@@ -45,9 +45,12 @@ export class Hazards {
   ): Hazard | undefined {
     for (const handle of keys.intersection(this.#index)) {
       const bySchema = this.#index.get(handle) ?? new Map<string, Entries>();
-      for (const schema of keys.intersection(bySchema))
-        for (const { hazard, goneAt } of bySchema.get(schema)?.values() ?? [])
-          if (goneAt > since && kinds.includes(hazard.kind)) return hazard;
+      const seen = keys
+        .intersection(bySchema)
+        .values()
+        .flatMap((schema) => bySchema.get(schema)?.values() ?? [])
+        .find(({ hazard, goneAt }) => goneAt > since && kinds.includes(hazard.kind));
+      if (seen !== undefined) return seen.hazard;
     }
     return undefined;
   }
@@ -71,8 +74,9 @@ export class Hazards {
   forgetDropped(): void {
     for (const [handle, bySchema] of this.#index) {
       for (const [schema, entries] of bySchema) {
-        for (const [id, { goneAt }] of entries) if (goneAt !== Infinity) entries.delete(id);
-        if (entries.size === 0) bySchema.delete(schema);
+        const kept = new Map(entries.entries().filter(([, { goneAt }]) => goneAt === Infinity));
+        if (kept.size === 0) bySchema.delete(schema);
+        else bySchema.set(schema, kept);
       }
       if (bySchema.size === 0) this.#index.delete(handle);
     }
