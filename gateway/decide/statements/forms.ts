@@ -85,8 +85,10 @@ export const hasRows = ({ words, hasSecondTable, calls }: Outline): boolean =>
 function ddlForm(outline: Outline, sql: Buffer): Form {
   const { verb, words } = outline;
   const object = objectOf(outline) ?? '';
-  // A query that fills the table can call a function that writes.
-  if (object === 'temporary') return { ...STATEFUL, neverCommits: !hasRows(outline) };
+  // A query that fills the table can call a function that writes. MySQL rejects the START
+  // TRANSACTION option for a temporary table, but commits the open transaction first.
+  if (object === 'temporary')
+    return { ...STATEFUL, neverCommits: !hasRows(outline) && !words.has('transaction') };
   if (object === 'prepare') return preparationForm(outline);
   if (!OBJECTS.has(object)) return UNKNOWN;
   const defines = PROGRAMS.find((program) => program === object);

@@ -103,11 +103,17 @@ export class Outline {
   hasSecondTable = false;
   /** Whether a `(` may begin a generated column, a functional key part or a CHECK constraint. */
   hasExpression = false;
+  /**
+   * Whether one of the {@link calls} has a quoted name, or a space before its `(`. It can then refer
+   * to a stored function that is named like a keyword or a built-in function.
+   */
+  hasAmbiguousCall = false;
   /** Whether a LIMIT clause has two arguments. */
   hasOffset = false;
   /** Whether the statement has an invalid token or too many names. */
   isUnreadable = false;
   #previous = '';
+  #previousEnd = 0;
   /** The name in the previous token. */
   #name: string | undefined;
   #isQualified = false;
@@ -147,7 +153,7 @@ export class Outline {
     this.#findOffset(text);
     const isName = kind === 'word' || kind === 'identifier';
     if (isName) this.#addName(text);
-    else if (kind === 'symbol') this.#addSymbol(text);
+    else if (kind === 'symbol') this.#addSymbol(text, tokens.start);
     else if (kind === 'systemVariable') this.#isInSystemVariable = true;
     else if (kind === 'userVariable') this.#addUserVariable(valueOf(text), tokens);
     else if (this.#isInSystemVariable) this.#addSystemVariable(tokens.name());
@@ -155,6 +161,7 @@ export class Outline {
     if (text === this.verb && WRITE_VERBS.has(text)) this.targets ??= new TargetFinder();
     this.targets?.add(text, this.#name);
     this.#previous = text;
+    this.#previousEnd = tokens.end;
     return true;
   }
 
@@ -209,7 +216,7 @@ export class Outline {
     else this.isUnreadable = true;
   }
 
-  #addSymbol(symbol: string): void {
+  #addSymbol(symbol: string, start: number): void {
     if (symbol === ':=') this.assignsUserVariable ||= isUserVariable(this.#previous);
     if (symbol === ')') this.#depth -= 1;
     if (symbol !== '(') return;
@@ -218,6 +225,7 @@ export class Outline {
     if (this.#name === undefined || this.insert?.isAfterTable === true) return;
     this.#opened = this.#isQualified ? `.${this.#name}` : this.#name;
     this.calls.add(this.#opened);
+    this.hasAmbiguousCall ||= this.#previous !== this.#name || start > this.#previousEnd;
   }
 
   #addFirstArgument(name: string, text: string): void {

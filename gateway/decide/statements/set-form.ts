@@ -58,11 +58,12 @@ export function setForm(outline: Outline, sql: Buffer): Form {
   if (second === 'password' || second === 'default') return { kind: 'other' };
   if (second === 'role') return { kind: 'other', leavesState: true, isReadOnly: true };
   if (second === 'resource') return { kind: 'other', pin: 'a resource group' };
-  const { calls, words } = outline;
+  const { calls, words, hasAmbiguousCall } = outline;
   // If the SET might call a stored function, directly or through a view, assume that the session
   // state changes in unknown ways. MySQL's session tracking does not distinguish the function's
   // changes from the SET's own assignments.
-  const leavesState = !calls.isSubsetOf(BUILT_INS) || words.has('from') || words.has('table');
+  const mayCallFunction = hasAmbiguousCall || !calls.isSubsetOf(BUILT_INS);
+  const leavesState = mayCallFunction || words.has('from') || words.has('table');
   const pin = pinOf(outline);
   const form = { ...SET, leavesState, ...(pin === undefined ? collationOf(outline) : { pin }) };
   if (!hasNameFrom(outline, 'session_track_')) return form;
