@@ -7,37 +7,20 @@ import { LARGE_BYTES } from '../../protocol/large-command.ts';
 import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
 import { restoreFoundRows } from '../state/found-rows.ts';
-import { mayCallUnlisted, readsWarnings, usesOf, type Plan } from '../state/previous-results.ts';
+import { mayCallUnlisted, readsWarnings, usesOf } from '../state/previous-results.ts';
 import { refusalForZone, settingSteps } from '../transaction/applier-settings.ts';
 import { refusalForProgramMode } from '../transaction/program-mode.ts';
 import type { Recorder } from '../transaction/recorder.ts';
 import { refusalForSearch } from '../transaction/row-search.ts';
+import { concernsTracking, withTracking } from './client-tracking.ts';
 import type { Command } from './command.ts';
-import type { Assignment, Step } from './step.ts';
+import { NO_STEPS, type Course, type Steps } from './course.ts';
+import type { Assignment } from './step.ts';
 
-/** The statements that the gateway runs in a session before the client's command. */
-export interface Steps {
-  /** Statements that log the session's settings for the replicas, and set its `timestamp`. */
-  readonly clock: readonly Assignment[];
-  /**
-   * Statements that restore the results of the client's previous statement, such as `ROW_COUNT()`.
-   * They run last, because any other statement would overwrite those results.
-   */
-  readonly setup: readonly Step[];
-}
-
-export const NO_STEPS: Steps = { clock: [], setup: [] };
-
-export type Course =
-  | (Steps & { readonly wraps: boolean })
-  | Exclude<Plan, { setup: unknown } | { lost: unknown }>;
-
-interface Needs extends Pick<Steps, 'clock'> {
+interface Needs extends Pick<Steps, 'clock' | 'wraps'> {
   readonly uses: readonly Use[];
   /** Whether the statement may call a stored routine that the gateway does not know yet. */
   readonly isUnlisted: boolean;
-  /** Whether the gateway runs an autocommit write in a transaction of its own. */
-  readonly wraps: boolean;
 }
 
 /**
@@ -85,8 +68,10 @@ export class Prelude {
     // A session that cannot move needs the transaction only for the settings.
     const wraps = canWrap && (state.pin === undefined || settings.length > 0);
     const needs = { uses, clock, isUnlisted, wraps };
-    if (uses.length === 0) return this.#course(link, statement, needs);
-    return this.#fetchResults(link, needs).then(() => this.#course(link, statement, needs));
+    if (uses.length === 0) return this.#course(link, command, statement, needs);
+    return this.#fetchResults(link, needs).then(() =>
+      this.#course(link, command, statement, needs),
+    );
   }
 
   #canWrap({ statement }: Command, uses: readonly Use[]): boolean {
@@ -126,7 +111,12 @@ export class Prelude {
     if (clock.length > 0 && readsWarnings(uses)) await previous.keep(link.backend);
   }
 
-  #course(link: Link, statement: Statement, needs: Needs): Course {
+  #course(
+    link: Link,
+    command: Command,
+    statement: Statement,
+    needs: Needs,
+  ): Course | Promise<Course> {
     const { state, previous } = this.#recorder;
     const { uses, clock, isUnlisted, wraps } = needs;
     if (clock.length > 0 || wraps) previous.overwritten();
@@ -138,7 +128,10 @@ export class Prelude {
         link.backend.connectionId,
         statement.kind !== 'read' || statement.leavesState === true,
       );
-    return 'setup' in plan ? { setup: plan.setup, clock, wraps } : plan;
+    if (!('setup' in plan)) return plan;
+    const steps = { setup: plan.setup, clock, wraps };
+    const isEmulated = command.statement !== undefined && concernsTracking(statement);
+    return isEmulated ? withTracking(link.backend, this.#recorder, statement, steps) : steps;
   }
 
   #settingSteps(

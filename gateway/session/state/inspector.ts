@@ -4,7 +4,9 @@ import { COM } from '../../protocol/constants.ts';
 import type { Response } from '../../protocol/response.ts';
 import type { Command } from '../commands/command.ts';
 import type { Link } from '../connection/link.ts';
+import type { Context } from '../context.ts';
 import type { TransactionLog } from '../transaction/log.ts';
+import type { Recorder } from '../transaction/recorder.ts';
 import type { Finding } from './finding.ts';
 import { hidesFoundRows, readFoundRows } from './found-rows.ts';
 import { handlesAfter, heldBy } from './handles.ts';
@@ -52,17 +54,23 @@ function assignedBy({ kind, onlyAssigns, variables }: Statement, known: Inventor
 export class Inspector {
   readonly #state: SessionState;
   readonly #log: TransactionLog;
-  /** That of the command that {@link isNeededAfter} last saw. */
-  #scope: Scope = 'anything';
+  readonly #programs: Context['programs'];
 
-  constructor(state: SessionState, log: TransactionLog) {
+  constructor({ programs }: Pick<Context, 'programs'>, { state, log }: Recorder) {
     this.#state = state;
     this.#log = log;
+    this.#programs = programs;
   }
 
-  isNeededAfter(command: Command, response: Response, catalog: Catalog): boolean {
-    this.#scope = this.#scopeOf(command, response, catalog);
-    return this.#scope !== 'nothing' || this.#needsFoundRows(command, response);
+  /**
+   * Queries the session's state after a command, before its response is recorded.
+   * @returns undefined if the command needs no query. The promise can reject with ConnectionLost or
+   * ServerError
+   */
+  after(link: Link, command: Command, response: Response): Promise<Finding> | undefined {
+    const scope = this.#scopeOf(command, response, this.#programs.catalog);
+    const isNeeded = scope !== 'nothing' || this.#needsFoundRows(command, response);
+    return isNeeded ? this.#read(link, command, response, scope) : undefined;
   }
 
   /** Nothing is read after a commit, because a failure meanwhile would cost the client its response. */
@@ -115,13 +123,12 @@ export class Inspector {
     return createsVariable || catalog.may('leavesState', statement, schema);
   }
 
-  /**
-   * Queries the session's state on the member after a command. Call this method after
-   * {@link isNeededAfter}, and before updating `SessionState` with the command's response.
-   * @throws ConnectionLost if the connection to the member fails
-   * @throws ServerError if MySQL rejects a query
-   */
-  async after({ backend }: Link, command: Command, response: Response): Promise<Finding> {
+  async #read(
+    { backend }: Link,
+    command: Command,
+    response: Response,
+    scope: Scope,
+  ): Promise<Finding> {
     const { handles, hasNextTransaction, inventory } = this.#state;
     const statement = command.statement && executedForm(command.statement, response);
     const open = statement === undefined ? handles : handlesAfter(handles, statement, response);
@@ -135,7 +142,6 @@ export class Inspector {
       backend,
       header === undefined ? response : { warnings: header.readUInt16LE(PREPARE_WARNINGS_OFFSET) },
     );
-    const scope = this.#scope;
     if (scope === 'nothing')
       return { only: { foundRows: await readFoundRows(backend) }, overwritten: { warnings } };
     const hasEnded = statement?.kind === 'commit' || statement?.kind === 'rollback';

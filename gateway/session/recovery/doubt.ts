@@ -1,0 +1,77 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ConnectionLost } from '../../errors.ts';
+import { isClosing } from '../../members/primary.ts';
+import { ERRNO, STATUS } from '../../protocol/constants.ts';
+import type { Response } from '../../protocol/response.ts';
+import type { Command } from '../commands/command.ts';
+import type { Link } from '../connection/link.ts';
+import type { Context } from '../context.ts';
+import type { SessionState } from '../state/state.ts';
+
+/**
+ * How long to wait for a failover after a statement fails with a disk-full error. The operator
+ * replaces the primary only once binary log writes also run out of space, and takes about 3 s from
+ * then.
+ */
+const FAILOVER_MS = 8000;
+const POLL_MS = 50;
+/** A statement that took at least this long may have waited for a row lock. */
+const WAITED_MS = 50;
+
+const FULL = new Set<number | undefined>([ERRNO.diskFull, ERRNO.tableFull]);
+
+/** Holds back the responses that a primary gives only because it is about to be replaced. */
+export class Doubt {
+  readonly #context: Pick<Context, 'switchover' | 'topology'>;
+  readonly #state: SessionState;
+
+  constructor(context: Pick<Context, 'switchover' | 'topology'>, state: SessionState) {
+    this.#context = context;
+    this.#state = state;
+  }
+
+  /**
+   * @param command one that can run again, and of whose response the client has seen nothing
+   * @returns undefined if the client may get the response. Otherwise a promise that resolves when it
+   * may, and rejects with ConnectionLost if the statement must run again on the next primary
+   */
+  resolve(
+    link: Link,
+    command: Command,
+    response: Response,
+    elapsedMs: number,
+  ): Promise<void> | undefined {
+    if (!link.entry.isWriter) return undefined;
+    if (this.#maySucceedElsewhere(command, response)) return this.#awaitFailover(link, response);
+    return this.#mayHaveOvertaken(response, elapsedMs) ? this.#ruleOutClosing(link) : undefined;
+  }
+
+  /** Whether a write failed because the disk is full, in a session that can move. */
+  #maySucceedElsewhere({ statement }: Command, { error }: Response): boolean {
+    if (!FULL.has(error?.errno) || statement?.kind !== 'write') return false;
+    return (this.#state.pin ?? statement.pin) === undefined;
+  }
+
+  /**
+   * Whether a statement might have acquired a lock out of turn. A primary that goes offline closes
+   * its connections one by one, so a waiting statement can get the lock of a session that was just
+   * closed. The statement must then run again on the new primary, after the closed session's
+   * transaction has been replayed.
+   */
+  #mayHaveOvertaken({ status, tracked }: Response, elapsedMs: number): boolean {
+    if (elapsedMs < WAITED_MS && this.#context.switchover.hold === undefined) return false;
+    return (status & STATUS.inTransaction) !== 0 && tracked.gtids.length === 0;
+  }
+
+  async #awaitFailover(link: Link, response: Response): Promise<void> {
+    for (const endsAt = performance.now() + FAILOVER_MS; performance.now() < endsAt;) {
+      await sleep(POLL_MS);
+      if (link.backend.isClosed) throw new ConnectionLost();
+    }
+    if (this.#mayHaveOvertaken(response, FAILOVER_MS)) await this.#ruleOutClosing(link);
+  }
+
+  async #ruleOutClosing({ primary }: Link): Promise<void> {
+    if (await isClosing(this.#context.topology, primary)) throw new ConnectionLost();
+  }
+}
