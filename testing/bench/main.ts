@@ -24,6 +24,7 @@ import { batchFailover } from './cases/batch-failover.ts';
 import { capacity } from './cases/capacity.ts';
 import { failoverMemory } from './cases/failover-memory.ts';
 import { failoverSteps } from './cases/failover-steps.ts';
+import { frameworks } from './cases/frameworks.ts';
 import { gatewayMemory } from './cases/gateway-memory.ts';
 import { largeDatabase } from './cases/large-database.ts';
 import { migrationPause } from './cases/migration-pause.ts';
@@ -55,6 +56,7 @@ const CASES: readonly Case[] = [
   migration,
   migrationPause,
   statements,
+  frameworks,
   tenants,
   ...PEER_CASES,
 ];

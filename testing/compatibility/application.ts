@@ -25,7 +25,7 @@ export const sourceOf = (name: string): string =>
 
 export const commandOf = ({ argv, env }: Launch, command: string, url?: string): Launch => ({
   argv: [...argv, command],
-  env: { ...env, ...(url !== undefined && { DATABASE_URL: url }), HOLD_MS: String(HOLD_MS) },
+  env: { HOLD_MS: String(HOLD_MS), ...env, ...(url !== undefined && { DATABASE_URL: url }) },
 });
 
 /** Runs a program to its end. @returns its standard output. @throws RunError */

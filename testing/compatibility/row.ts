@@ -1,4 +1,5 @@
 import type { RowDataPacket } from 'mysql2/promise';
+import type { Launch } from '../../drills/gateway/child.ts';
 import type { Account } from '../../drills/gateway/database.ts';
 import type { Toolchain } from '../../drills/gateway/toolchains.ts';
 import type { Stage } from '../../drills/scenario.ts';
@@ -50,6 +51,8 @@ export interface Workload extends AsyncDisposable {
 export interface Client {
   /** The versions of the client and its driver, as reported by the installed programs. */
   readonly version: string;
+  /** How to start a framework's application, which follows the protocol of `application.ts`. */
+  readonly launch?: Launch;
   /**
    * Runs before the faults, once on holdfast and once on a stock server.
    * @returns text that must be equal for both runs

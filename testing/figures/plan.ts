@@ -30,6 +30,8 @@ export const STEPS: readonly Step[] = [
   measure(1, 'virtual-ip-kill', 'virtual-ip-pause'),
   { command: 'fleet', names: ['gateway-fleet'], options: 'local' },
   bench('--pairs 1', 'gateway-memory'),
+  bench('--pairs 5 --seconds 4', 'gateway-statements'),
+  bench('--pairs 3 --seconds 3', 'gateway-frameworks', 'gateway-tenants'),
   bench('--pairs 3 --seconds 2', 'capacity'),
   bench('--pairs 1 --seconds 60', 'batch-failover'),
   bench('--pairs 3 --seconds 2 --gigabytes 1', 'recovery'),

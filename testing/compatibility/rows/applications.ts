@@ -38,6 +38,7 @@ const application =
   async (context) => {
     const launch = await build(context);
     return {
+      launch,
       version: await outputOf(context, commandOf(launch, 'version')),
       compare: async ({ url, account }) => {
         const output = await outputOf(context, commandOf(launch, 'migrate', url));

@@ -40,6 +40,24 @@ const list: Layout = {
   },
 };
 
+/** A line for each result, with its baseline and their ratio. */
+const ratios: Layout = {
+  shows: ({ beside }) => beside !== undefined,
+  fields: ['beside'],
+  table: (cases) => {
+    const rows = cases.flatMap((one) => one.rows);
+    const lines = rows.map(
+      ({ what, value, unit, beside: { value: baseline } = { value: NaN } }) => [
+        what,
+        quantity(value, unit),
+        quantity(baseline, unit),
+        (value / baseline).toFixed(1),
+      ],
+    );
+    return [['measurement', 'result', rows[0]?.beside?.what ?? '', 'ratio'], ...lines];
+  },
+};
+
 /** The results in one unit, with a column for each database size. */
 const bySize = (title: string, unit: Row['unit']): Layout => ({
   shows: (row) => comparesSizes(row) && row.unit === unit,
@@ -96,6 +114,7 @@ const costs: Layout = {
 
 const LAYOUTS: Readonly<Record<string, Layout>> = {
   list,
+  ratios,
   costs,
   sizes: { ...list, shows: ({ unit }) => unit === 'bytes' },
   throughput: matrix('transactions per second', 'value'),
