@@ -25,7 +25,7 @@ import { inTurns } from '../../turns.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
 import { MemoryTables } from '../state/memory-tables.ts';
 import { withoutTracking } from '../state/tracking-variables.ts';
-import { signal } from './command.ts';
+import { signal, type Command } from './command.ts';
 import { killSession, killThread } from './kill.ts';
 import { Prepared } from './prepared.ts';
 import { Review } from './review.ts';
@@ -204,7 +204,11 @@ export class Commands {
     if (this.#isRefused(statement)) return this.coordinator.serve(READ_PORT);
     if (kill?.id !== undefined) return killThread(coordinator, { packet, statement }, kill.id);
     if (statement.releases === true) return this.#release(statement);
-    return this.#review.serve({ packet: this.#forMember(packet, statement), statement });
+    return this.#run({ packet: this.#forMember(packet, statement), statement });
+  }
+
+  #run(command: Command): Promise<Packets> {
+    return this.#review.intercept(command) ?? this.coordinator.serve(command);
   }
 
   /**
@@ -274,7 +278,7 @@ export class Commands {
     const packet = this.#hasAttributes
       ? executionWithoutAttributes(sent, prepared.parameters)
       : sent;
-    return this.#review.serve(packet === undefined ? TOO_FEW_VALUES : prepared.execution(packet));
+    return this.#run(packet === undefined ? TOO_FEW_VALUES : prepared.execution(packet));
   }
 
   #fetch(packet: Buffer, prepared: Prepared, id: number): Promise<Packets> {

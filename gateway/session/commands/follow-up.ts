@@ -3,9 +3,11 @@ import { runOn } from '../../members/primary.ts';
 import type { Response } from '../../protocol/response.ts';
 import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
+import type { Finding } from '../state/finding.ts';
 import { REPORT_LAST_INSERT_ID, reportedInsertId } from '../state/previous-results.ts';
 import { commitsSql, parseCommits } from '../transaction/commit-count.ts';
 import type { Recorder } from '../transaction/recorder.ts';
+import type { Command } from './command.ts';
 
 /**
  * Whether a statement may have committed without reporting a GTID, like DDL that fails after its
@@ -24,30 +26,42 @@ function mayHideCommit({ kind, neverCommits }: Statement, { error, tracked }: Re
 export class FollowUp {
   readonly #context: Pick<Context, 'programs' | 'topology'>;
   readonly #recorder: Recorder;
+  /** Whether a statement may have hidden a commit since the last count. */
+  #isCountDue = false;
 
   constructor(context: Pick<Context, 'programs' | 'topology'>, recorder: Recorder) {
     this.#context = context;
     this.#recorder = recorder;
   }
 
-  isNeeded(link: Link, statement: Statement, response: Response): boolean {
-    return (
-      statement.changesCatalog === true ||
-      this.#lacksCount(link, statement, response) ||
-      this.#lacksLastInsertId()
-    );
+  /**
+   * Call this method in the synchronous step that records the response.
+   * @returns a promise if there is something to read. It never rejects
+   */
+  after(
+    link: Link,
+    { statement }: Command,
+    response: Response,
+    finding?: Finding,
+  ): Promise<void> | undefined {
+    if (statement === undefined) return undefined;
+    const { commits, entry } = link;
+    if (entry.tag !== '' && mayHideCommit(statement, response))
+      [commits.isExact, this.#isCountDue] = [false, true];
+    const isNeeded =
+      statement.changesCatalog === true || this.#lacksCount() || this.#lacksLastInsertId();
+    return isNeeded ? this.#read(link, statement, finding) : undefined;
   }
 
-  /** Never rejects. */
-  async run(link: Link, statement: Statement, response: Response): Promise<void> {
-    if (statement.changesCatalog === true) await this.#context.programs.refresh();
-    if (this.#lacksCount(link, statement, response)) await this.#recount(link);
+  async #read(link: Link, { changesCatalog }: Statement, finding?: Finding): Promise<void> {
+    if (changesCatalog === true) await this.#context.programs.refresh();
+    if (this.#lacksCount()) await this.#recount(link, finding?.inspection?.commits);
     if (this.#lacksLastInsertId()) await this.#readLastInsertId(link);
   }
 
-  #lacksCount({ entry }: Link, statement: Statement, response: Response): boolean {
-    const isCounted = entry.tag !== '' && !this.#recorder.state.isPinnedForGood;
-    return isCounted && mayHideCommit(statement, response);
+  /** A pinned session needs no count until it can move again. */
+  #lacksCount(): boolean {
+    return this.#isCountDue && this.#recorder.state.pin === undefined;
   }
 
   #lacksLastInsertId(): boolean {
@@ -60,13 +74,16 @@ export class FollowUp {
    * Rereads from the primary how many commits this session has made. After a failover, the gateway
    * concludes that an interrupted commit succeeded if the new primary shows a higher count. If the
    * gateway's own count were too low, a lost commit would look successful.
+   * @param inspected the count, if the statement's inspection has read it
    */
-  async #recount({ commits, entry, primary }: Link): Promise<void> {
-    commits.isExact = false;
-    const sql = `SELECT ${commitsSql(commits.source)} AS commits FROM DUAL WHERE @@server_uuid = '${entry.serverUuid}'`;
+  async #recount({ commits, entry, primary }: Link, inspected: string | undefined): Promise<void> {
+    this.#isCountDue = false;
+    const query = async (): Promise<unknown> => {
+      const sql = `SELECT ${commitsSql(commits.source)} AS commits FROM DUAL WHERE @@server_uuid = '${entry.serverUuid}'`;
+      return (await runOn(this.#context.topology, primary, sql)).sets[0]?.[0]?.['commits'];
+    };
     try {
-      const { sets } = await runOn(this.#context.topology, primary, sql);
-      const count = parseCommits(sets[0]?.[0]?.['commits']);
+      const count = parseCommits(inspected ?? (await query()));
       if (count >= commits.value) [commits.value, commits.isExact] = [count, true];
     } catch {
       // Leave the commit count marked as inexact. It is corrected from the GTID of the session's

@@ -50,13 +50,20 @@ export class Review {
     this.#dynamic = new DynamicStatements(coordinator);
   }
 
-  /** @throws the same errors as {@link RecoveryCoordinator.serve} */
-  serve(command: Command): Promise<Packets> {
+  /**
+   * Serves a command if it needs a check, or the tracking of MEMORY tables.
+   * @returns undefined for a common statement, which the caller must pass to the coordinator
+   * @throws the same errors as {@link RecoveryCoordinator.serve}
+   */
+  intercept(command: Command): Promise<Packets> | undefined {
     const { statement } = command;
-    if (statement === undefined) return this.#coordinator.serve(command);
+    if (statement === undefined) return undefined;
     const { context, identity } = this.#coordinator.connector;
     const listing = context.programs.discover(statement, identity.isReadOnly);
-    return listing?.then(() => this.#serve(command, statement)) ?? this.#serve(command, statement);
+    if (listing === undefined) return this.#intercept(command, statement);
+    return listing.then(
+      () => this.#intercept(command, statement) ?? this.#coordinator.serve(command),
+    );
   }
 
   /**
@@ -73,7 +80,7 @@ export class Review {
     );
   }
 
-  #serve(command: Command, statement: Statement): Promise<Packets> {
+  #intercept(command: Command, statement: Statement): Promise<Packets> | undefined {
     const { connector, recorder } = this.#coordinator;
     const { kind } = statement;
     const needsReview =
@@ -81,7 +88,7 @@ export class Review {
       kind === 'other' ||
       this.#hasOwnValues(statement) ||
       connector.context.programs.catalog.may('overrides', statement, recorder.state.schema);
-    return needsReview ? this.#review(command, statement) : this.#memoryTables.serve(command);
+    return needsReview ? this.#review(command, statement) : this.#memoryTables.intercept(command);
   }
 
   #hasOwnValues({ overrides }: Statement): boolean {
@@ -103,7 +110,8 @@ export class Review {
     const { hidden, record } = await this.#dynamic.resolve(sent, statement);
     const command = withDynamicSql(sent, statement, hidden);
     const run = async (): Promise<Packets> => {
-      const packets = await this.#memoryTables.serve(command, hidden);
+      const packets = await (this.#memoryTables.intercept(command, hidden) ??
+        coordinator.serve(command));
       record();
       await this.#afterDefinitions(statement, hidden);
       return packets;

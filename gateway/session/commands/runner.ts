@@ -152,8 +152,8 @@ export class Runner {
     if (kind === 'read' && response.error === undefined) this.#sample(link, command, elapsedMs);
     this.settle();
 
-    if (statement !== undefined && this.#followUp.isNeeded(link, statement, response))
-      await this.#followUp.run(link, statement, response);
+    const followUp = this.#followUp.after(link, command, response, finding);
+    if (followUp !== undefined) await followUp;
     return this.#reply(response);
   }
 

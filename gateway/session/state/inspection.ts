@@ -29,6 +29,8 @@ export interface Inspection extends Facts {
   readonly isComplete: boolean;
   /** Whether the `session_track_*` variables still have the gateway's values. */
   readonly isTracked: boolean;
+  /** The value of the expression for the session's commits, if one was given. */
+  readonly commits?: string | undefined;
 }
 
 /** The result of {@link FACTS}. */
@@ -138,6 +140,7 @@ export async function inspectVariables(
  * @param status the session's status flags
  * @param mayCommit false if a COMMIT would discard state that was set up for the next transaction:
  * savepoints, or SET TRANSACTION characteristics
+ * @param commitsSql an expression that is also read, unless the inspection must commit afterward
  * @returns undefined if the member refuses the inspection
  * @throws ConnectionLost or ServerError if communication with the member fails
  */
@@ -145,17 +148,20 @@ export async function inspect(
   backend: Backend,
   status: number,
   mayCommit: boolean,
+  commitsSql = 'NULL',
 ): Promise<Inspection | undefined> {
   const isOpen = (status & STATUS.inTransaction) !== 0;
-  const row = await select(backend, [asBytes('@holdfast.report'), FACTS], {
+  const row = await select(backend, [asBytes('@holdfast.report'), FACTS, asBytes(commitsSql)], {
     first: `SET @holdfast.report = ${INSPECT}(${isOpen || mayCommit})`,
   });
   // End any transaction that the inspection itself began. The inspection drops a temporary table of
   // its own, which begins a transaction if autocommit is off.
-  if (!isOpen && row.status & STATUS.inTransaction) await backend.query('COMMIT');
+  const hasBegun = !isOpen && (row.status & STATUS.inTransaction) !== 0;
+  if (hasBegun) await backend.query('COMMIT');
   const [json, facts] = [row.values[0], factsIn(row.values[1])];
   if (json === undefined || facts === undefined) return undefined;
   const report = JSON.parse(String(json)) as Report;
   const inventory = await readInventory(backend, report, facts.role);
-  return { inventory, isComplete: true, isTracked: report.isTracked === 1, ...facts };
+  const commits = hasBegun ? undefined : row.values[2]?.toString('latin1');
+  return { inventory, isComplete: true, isTracked: report.isTracked === 1, commits, ...facts };
 }

@@ -5,6 +5,7 @@ import type { Response } from '../../protocol/response.ts';
 import type { Command } from '../commands/command.ts';
 import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
+import { commitsSql } from '../transaction/commit-count.ts';
 import type { TransactionLog } from '../transaction/log.ts';
 import type { Recorder } from '../transaction/recorder.ts';
 import type { Finding } from './finding.ts';
@@ -124,7 +125,7 @@ export class Inspector {
   }
 
   async #read(
-    { backend }: Link,
+    { backend, commits: { source } }: Link,
     command: Command,
     response: Response,
     scope: Scope,
@@ -150,9 +151,12 @@ export class Inspector {
       Boolean(response.tracked.characteristics) ||
       this.#log.state !== 'none' ||
       statement?.isSavepoint === true;
+    // Such a statement can commit without reporting a GTID.
+    const commits =
+      statement?.kind === 'other' && source.tag !== '' ? commitsSql(source) : undefined;
     const inspection =
       (scope === 'anything' ? undefined : await inspectVariables(backend, inventory, scope)) ??
-      (await inspect(backend, response.status, hasEnded || !isPending));
+      (await inspect(backend, response.status, hasEnded || !isPending, commits));
     return { inspection, overwritten: { warnings } };
   }
 }

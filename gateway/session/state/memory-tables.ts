@@ -60,11 +60,11 @@ export class MemoryTables {
   }
 
   /**
-   * Runs a client's command through {@link RecoveryCoordinator.serve}, and tracks the command's
-   * effect on tables that were declared as MEMORY.
+   * Serves a command that may affect tables that were declared as MEMORY, and tracks its effect.
    * @param hidden the command's hidden SQL, if it may have dynamic SQL or define a program
+   * @returns undefined for any other command
    */
-  serve(command: Command, hidden?: HiddenSql): Promise<Packets> {
+  intercept(command: Command, hidden?: HiddenSql): Promise<Packets> | undefined {
     const { statement } = command;
     const { connector, recorder } = this.#coordinator;
     const isTracked =
@@ -73,7 +73,7 @@ export class MemoryTables {
         this.#createdBy.has(statement.names) ||
         (hidden?.programs.some(({ effects }) => effects.has('temporary')) ??
           connector.context.programs.catalog.may('temporary', statement, recorder.state.schema)));
-    return isTracked ? this.#tracked(command, statement, hidden) : this.#coordinator.serve(command);
+    return isTracked ? this.#tracked(command, statement, hidden) : undefined;
   }
 
   async #tracked(command: Command, statement: Statement, hidden?: HiddenSql): Promise<Packets> {

@@ -6,14 +6,14 @@ import { commitsIn, type Survey } from '../../tags/survey.ts';
  * Builds an SQL expression that finds the transaction numbers of one server UUID and GTID tag in
  * `gtid_executed`. The result starts with those numbers, such as `1-42`, and may continue with
  * other tags. The expression uses string functions, because MySQL is slow to parse a GTID set with
- * thousands of tags.
+ * thousands of tags. It is independent of the session's character set.
  */
 export function commitsSql({ serverUuid, tag }: Source): string {
   const after = (text: string, separator: string): string =>
-    `SUBSTRING_INDEX(CONCAT('${separator},', ${text}), '${separator}', -1)`;
-  const upToComma = (text: string): string => `SUBSTRING_INDEX(${text}, ',', 1)`;
+    `SUBSTRING_INDEX(CONCAT(_binary'${separator},', ${text}), _binary'${separator}', -1)`;
+  const upToComma = (text: string): string => `SUBSTRING_INDEX(${text}, _binary',', 1)`;
   const ofServer = upToComma(after('CAST(@@global.gtid_executed AS BINARY)', serverUuid));
-  return `CAST(LEFT(${upToComma(after(ofServer, `:${tag}:`))}, 64) AS CHAR)`;
+  return `CONVERT(LEFT(${upToComma(after(ofServer, `:${tag}:`))}, 64) USING ascii)`;
 }
 
 /**
