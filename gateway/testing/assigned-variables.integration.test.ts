@@ -26,6 +26,7 @@ const SCHEMA = [
   `CREATE FUNCTION counts() RETURNS INT DETERMINISTIC BEGIN ${WRITE}; RETURN 1; END`,
   'CREATE VIEW setting AS SELECT stores(7) AS n',
   'CREATE VIEW selecting AS SELECT selects() AS n',
+  `CREATE PROCEDURE commits() BEGIN ${WRITE}; COMMIT; SIGNAL SQLSTATE '45000'; END`,
   // This definition makes the gateway list the stored programs at once.
   'CREATE PROCEDURE assigns() SELECT 1 INTO @a',
 ];
@@ -80,6 +81,10 @@ const CASES: readonly (readonly string[])[] = [
     [TEMPORARY, TEMPORARY, 'DROP TEMPORARY TABLE own, missing', 'DROP TEMPORARY TABLE own'],
     ['CREATE TEMPORARY TABLE own LIKE three', 'DROP TEMPORARY TABLE IF EXISTS own, three'],
     [`${TEMPORARY} START TRANSACTION`],
+    ['CALL commits()'],
+    ['SET character_set_connection = utf16', 'CALL commits()'],
+    [TEMPORARY, 'CALL commits()', 'DROP TEMPORARY TABLE own'],
+    ['LOCK TABLES missing READ', 'LOCK TABLES three READ', 'UNLOCK TABLES'],
     ["PREPARE s FROM 'CREATE TABLE other (n INT)'", 'DEALLOCATE PREPARE s', 'DROP PREPARE s'],
     ["PREPARE s FROM 'SELECT REPEAT(1, counts()), ROUND(1.5, counts())'", 'DROP PREPARE s'],
   ].flatMap((statements) => [

@@ -59,7 +59,7 @@ async function run(bench: BenchContext): Promise<readonly Row[]> {
     const [through = [], direct = []] = await inRounds(sides, bench, ({ url }) =>
       timeOf(launch, url, bench.seconds),
     );
-    rows.push(rowOf(title, 'µs', through, { what: 'direct', values: direct }));
+    rows.push(rowOf(`${title}, per request`, 'µs', through, { what: 'direct', values: direct }));
   }
   return rows;
 }

@@ -96,7 +96,7 @@ async function run(context: BenchContext): Promise<readonly Row[]> {
       })),
     ),
     ...VARIABLE_COUNTS.map((count) => ({
-      what: `each of ${count.toLocaleString('en')} user variables`,
+      what: `each of ${count.toLocaleString('en')} user variables, text`,
       measure: settingVariables(count),
     })),
   ];

@@ -40,24 +40,6 @@ const list: Layout = {
   },
 };
 
-/** A line for each result, with its baseline and their ratio. */
-const ratios: Layout = {
-  shows: ({ beside }) => beside !== undefined,
-  fields: ['beside'],
-  table: (cases) => {
-    const rows = cases.flatMap((one) => one.rows);
-    const lines = rows.map(
-      ({ what, value, unit, beside: { value: baseline } = { value: NaN } }) => [
-        what,
-        quantity(value, unit),
-        quantity(baseline, unit),
-        (value / baseline).toFixed(1),
-      ],
-    );
-    return [['measurement', 'result', rows[0]?.beside?.what ?? '', 'ratio'], ...lines];
-  },
-};
-
 /** The results in one unit, with a column for each database size. */
 const bySize = (title: string, unit: Row['unit']): Layout => ({
   shows: (row) => comparesSizes(row) && row.unit === unit,
@@ -91,26 +73,41 @@ const matrix = (title: string, key: 'value' | 'cpuUs' | 'proxyCpuUs'): Layout =>
   },
 });
 
-/** A line for each workload, built from results named "WORKLOAD, COST". */
-const costs: Layout = {
+/** A table of results that are named "LINE, COLUMN". */
+const grid = (
+  title: string,
+  fields: Layout['fields'],
+  textOf: (row: Figure) => string,
+): Layout => ({
   shows: ({ what }) => what.includes(', '),
-  fields: [],
+  fields,
   table: (cases) => {
     const cells = cases
       .flatMap(({ rows }) => rows)
-      .map(({ what, value }) => {
-        const [workload = '', cost = ''] = what.replace('web-1', 'web').split(', ');
-        // Idle usage was subtracted from each cost, so noise can make a small one negative.
-        return { workload, cost, text: Math.max(0, Math.round(value)).toLocaleString('en') };
+      .map((row) => {
+        const [line = '', column = ''] = row.what.replace('web-1', 'web').split(', ');
+        return { line, column, text: textOf(row) };
       });
-    const heads = distinct(cells.map(({ cost }) => cost));
-    const lines = [...Map.groupBy(cells, ({ workload }) => workload)].map(([workload, own]) => [
-      workload,
-      ...heads.map((head) => own.find(({ cost }) => cost === head)?.text ?? ''),
+    const heads = distinct(cells.map(({ column }) => column));
+    const lines = [...Map.groupBy(cells, ({ line }) => line)].map(([line, own]) => [
+      line,
+      ...heads.map((head) => own.find(({ column }) => column === head)?.text ?? ''),
     ]);
-    return [['request', ...heads], ...lines];
+    return [[title, ...heads], ...lines];
   },
-};
+});
+
+// Idle usage was subtracted from each cost, so noise can make a small one negative.
+const costs = grid('request', [], ({ value }) =>
+  Math.max(0, Math.round(value)).toLocaleString('en'),
+);
+
+const ratios = grid(
+  'time ÷ direct',
+  ['beside'],
+  ({ value, unit, beside }) =>
+    `${(value / (beside?.value ?? NaN)).toFixed(1)} (${quantity(value, unit)})`,
+);
 
 const LAYOUTS: Readonly<Record<string, Layout>> = {
   list,
