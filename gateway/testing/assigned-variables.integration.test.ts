@@ -33,6 +33,7 @@ const SCHEMA = [
 
 const KNOWN = "SET @a = 'old', @b = 'old'";
 const TEMPORARY = 'CREATE TEMPORARY TABLE own (n INT)';
+const INVALID = 'CREATE TEMPORARY TABLE own (n INT, n INT)';
 const FAILOVER = 'FAILOVER';
 const READ = 'SELECT @a, @b, @c, COLLATION(@a), COLLATION(@b), LAST_INSERT_ID()';
 
@@ -76,6 +77,9 @@ const CASES: readonly (readonly string[])[] = [
   ['SET autocommit = 0', 'SAVEPOINT s', 'SET @a = 1', 'TABLE three', FAILOVER, 'ROLLBACK TO s'],
   ['SET TRANSACTION READ ONLY', 'SET @a = 1', 'DELETE FROM three WHERE n = 0', 'COMMIT'],
   ['SET TRANSACTION READ ONLY', 'SET @a = 1', FAILOVER, 'DELETE FROM three WHERE n = 0'],
+  // Restoring ROW_COUNT() uses a temporary table, about which ROLLBACK must not warn.
+  ['BEGIN', WRITE, INVALID, 'ROLLBACK', 'SHOW WARNINGS'],
+  ['BEGIN', WRITE, `${TEMPORARY}; DROP TEMPORARY TABLE own; ${INVALID}`, 'ROLLBACK'],
   // A commit that the gateway failed to count would pin the session at its next commit.
   ...[
     [TEMPORARY, TEMPORARY, 'DROP TEMPORARY TABLE own, missing', 'DROP TEMPORARY TABLE own'],

@@ -87,7 +87,7 @@ export class Recorder {
 
     if (!state.isInTransaction) this.hasTemporaryTables = false;
     else if (finding !== undefined)
-      this.hasTemporaryTables ||= this.#mayUseTemporaryTable(statement, before);
+      this.hasTemporaryTables ||= this.#mayUseTemporaryTable(statement, response, before);
     const foundRows = this.#noteFoundRows(statement, response, read);
     const execution = { command, statement, rowCountBefore, foundRows, elapsedMs, before, time };
     const hasEndedAnother =
@@ -181,13 +181,14 @@ export class Recorder {
     return setsAutocommit ? 'it has set autocommit' : undefined;
   }
 
-  #mayUseTemporaryTable(statement: Statement, before: Snapshot): boolean {
+  #mayUseTemporaryTable(statement: Statement, response: Response, before: Snapshot): boolean {
     const { inventory, schema } = this.state;
+    const { kind, names } = statement;
+    // A query that fails at its first statement has created no table, except in a stored program.
+    const hasRun = response.error === undefined || response.results > 0;
     return (
       [before.inventory.held, inventory.held].includes(TEMPORARY_TABLE) ||
-      (statement.kind === 'other' &&
-        statement.names.has('temporary') &&
-        statement.names.has('create')) ||
+      (hasRun && kind === 'other' && names.has('temporary') && names.has('create')) ||
       this.#programs.catalog.may('temporary', statement, schema)
     );
   }
