@@ -39,7 +39,7 @@ const nextGtid = ({ commits: { source, value } }: Link): string =>
   `${source.serverUuid}:${source.tag}:${value + 1}`;
 
 /**
- * Runs a session's commands on its member: plans, sends, checks, records and replies. Each rare case
+ * Runs a session's commands on its member: plans, sends, checks and records them. Each rare case
  * is a step in a file of its own, which a common statement passes without waiting.
  *
  * If a command throws ConnectionLost, the gateway may retry the command on a new connection. So
@@ -143,7 +143,7 @@ export class Runner {
     if (unconfirmed !== undefined) await unconfirmed;
 
     // Record, in one synchronous step.
-    this.#count(link, response);
+    this.#countCommits(link, response);
     this.meter.observe(command, response, elapsedMs);
     recorder.record(command, response, { digest, elapsedMs, finding });
     recorder.previous.repeatWarningCount(command, response);
@@ -154,7 +154,7 @@ export class Runner {
 
     const followUp = this.#followUp.after(link, command, response, finding);
     if (followUp !== undefined) await followUp;
-    return this.#reply(response);
+    return this.#packetsOf(response);
   }
 
   /**
@@ -183,7 +183,7 @@ export class Runner {
     const finish = (outcome: Response, kept?: Warnings): Packets => {
       recordChanges();
       recorder.recordEnd(command, outcome, kept);
-      return this.#reply(outcome);
+      return this.#packetsOf(outcome);
     };
 
     this.meter.observe(command, response);
@@ -203,7 +203,7 @@ export class Runner {
     if (end.status & STATUS.inTransaction)
       throw new SessionEnded('a wrapped statement did not end');
     if (!this.#isAcknowledged(end)) await this.#confirmPrimary(link);
-    this.#count(link, end);
+    this.#countCommits(link, end);
     for (const gtid of end.tracked.gtids) state.tracking.committed(gtid);
     this.meter.observe(commits ? COMMIT : ROLLBACK, end);
     this.settle();
@@ -212,7 +212,7 @@ export class Runner {
     return finish(end);
   }
 
-  #reply(response: Response): Packets {
+  #packetsOf(response: Response): Packets {
     return this.#recorder.state.tracking.report(withAdvisoryFlags(response), response.reports);
   }
 
@@ -281,7 +281,7 @@ export class Runner {
     };
   }
 
-  #count({ commits }: Link, { tracked }: Response): void {
+  #countCommits({ commits }: Link, { tracked }: Response): void {
     if (!tracked.gtids.every((gtids) => commits.add(gtids)))
       this.#recorder.state.pinTo('commits that the gateway cannot count');
   }

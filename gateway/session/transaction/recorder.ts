@@ -30,8 +30,8 @@ export interface Observations {
 }
 
 /**
- * Records everything from a session's responses that is needed to recover the session after a
- * failover. Performs no I/O.
+ * Records the state and the open transaction that a session needs after a failover. Its commits are
+ * counted by its `Link`. Performs no I/O.
  */
 export class Recorder {
   readonly state: SessionState;
