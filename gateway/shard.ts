@@ -144,9 +144,7 @@ export class Shard {
   }
 
   #loginsOn(member: string): LoginQueue {
-    const queue = this.#logins.get(member) ?? new LoginQueue();
-    this.#logins.set(member, queue);
-    return queue;
+    return this.#logins.getOrInsertComputed(member, () => new LoginQueue());
   }
 
   async #readVersion(): Promise<void> {

@@ -121,8 +121,7 @@ export function writeSet(set: GtidSet): string {
   const sources = new Map<string, string[]>();
   for (const [key, intervals] of [...set].sort(([a], [b]) => (a < b ? -1 : 1))) {
     const [uuid = '', tag] = key.split(':');
-    const pieces = sources.get(uuid) ?? [uuid];
-    sources.set(uuid, pieces);
+    const pieces = sources.getOrInsertComputed(uuid, () => [uuid]);
     if (tag !== undefined) pieces.push(tag);
     for (const { first, last } of intervals)
       pieces.push(first === last ? `${first}` : `${first}-${last}`);

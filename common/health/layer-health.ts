@@ -124,8 +124,7 @@ export class LayerHealth {
    * @param now monotonic time, ms
    */
   record(name: string, test: SelfTest | undefined, now: number): readonly HealthEvent[] {
-    const process = this.#processes.get(name) ?? new Process(name);
-    this.#processes.set(name, process);
+    const process = this.#processes.getOrInsertComputed(name, () => new Process(name));
     process.record(test, now);
     const events = [showProblem(process), this.mayWithdraw && this.#review(process, now)];
     return events.flatMap((event) => (event ? [{ name, ...event }] : []));

@@ -38,9 +38,7 @@ const MAX_PACKET_BYTES = 2 ** 30;
 const secureContexts = new Map<string, SecureContext>();
 
 function trusting(ca: string): SecureContext {
-  const context = secureContexts.get(ca) ?? createSecureContext({ ca });
-  secureContexts.set(ca, context);
-  return context;
+  return secureContexts.getOrInsertComputed(ca, () => createSecureContext({ ca }));
 }
 
 /**

@@ -91,7 +91,8 @@ const closingChecks = new WeakMap<Primary, () => Promise<boolean>>();
  * waiting statement may then have got a closed session's lock out of turn. Never rejects.
  */
 export function isClosing(topology: Topology, primary: Primary): Promise<boolean> {
-  const check = closingChecks.get(primary) ?? coalesced(() => readIsClosing(topology, primary));
-  closingChecks.set(primary, check);
+  const check = closingChecks.getOrInsertComputed(primary, () =>
+    coalesced(() => readIsClosing(topology, primary)),
+  );
   return check();
 }

@@ -39,8 +39,10 @@ const digests = new WeakMap<Buffer, readonly [once: Buffer, twice: Buffer]>();
  */
 export function scramble(password: Buffer, nonce: Buffer): Buffer {
   if (password.length === 0) return password;
-  const known = digests.get(password) ?? [sha256(password), sha256(sha256(password))];
-  digests.set(password, known);
+  const known = digests.getOrInsertComputed(password, () => [
+    sha256(password),
+    sha256(sha256(password)),
+  ]);
   return xor(known[0], sha256(known[1], nonce));
 }
 

@@ -95,9 +95,7 @@ export class SharedTags {
   }
 
   #of(account: string): OfAccount {
-    const tags = this.#accounts.get(account) ?? { free: [], idle: new Set() };
-    this.#accounts.set(account, tags);
-    return tags;
+    return this.#accounts.getOrInsertComputed(account, () => ({ free: [], idle: new Set() }));
   }
 
   #create(): Tag {

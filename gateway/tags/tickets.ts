@@ -27,9 +27,7 @@ export class Tickets {
    * key fails for another reason
    */
   signerFor(primary: Primary): Promise<Signer> {
-    const signer = this.#signers.get(primary) ?? this.#readKey(primary);
-    this.#signers.set(primary, signer);
-    return signer;
+    return this.#signers.getOrInsertComputed(primary, () => this.#readKey(primary));
   }
 
   /** Discards the cached key after the primary has refused a ticket. */

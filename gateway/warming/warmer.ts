@@ -77,8 +77,10 @@ export class Warmer {
     const samples = this.#samples;
     this.#samples = [];
     for (const pool of topology.replicas()) {
-      const replica = this.#replicas.get(pool.member.name) ?? new WarmingReplica(pool, log);
-      this.#replicas.set(pool.member.name, replica);
+      const replica = this.#replicas.getOrInsertComputed(
+        pool.member.name,
+        () => new WarmingReplica(pool, log),
+      );
       void replica.warm(samples).then((count) => metrics.warmingReads.inc({ shard }, count));
     }
     this.#fraction = this.#replicas.values().some(({ isCold }) => isCold) ? 1 : WHILE_WARM;

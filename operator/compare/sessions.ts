@@ -76,9 +76,7 @@ export class MemberSessions {
 
   #session(purpose: Purpose): Promise<AdminSession> {
     this.#signal.throwIfAborted();
-    const session = this.#sessions.get(purpose) ?? this.#open(purpose);
-    this.#sessions.set(purpose, session);
-    return session;
+    return this.#sessions.getOrInsertComputed(purpose, () => this.#open(purpose));
   }
 
   async #open(purpose: Purpose): Promise<AdminSession> {

@@ -137,9 +137,9 @@ export class Pages {
   }
 
   #shared(key: string, search: () => Promise<PageRead>): Promise<PageRead> {
-    const page = this.#searches.get(key) ?? search().finally(() => this.#searches.delete(key));
-    this.#searches.set(key, page);
-    return page;
+    return this.#searches.getOrInsertComputed(key, () =>
+      search().finally(() => this.#searches.delete(key)),
+    );
   }
 
   async #find(key: string, fill: Fill): Promise<PageRead> {

@@ -175,8 +175,10 @@ export class Inserts {
     primary: Primary,
   ): Batches<Queued, InsertResult> {
     const shape = JSON.stringify([table, generated, Object.keys(row), returning, guard]);
-    const known = this.#batches.get(primary) ?? new Map<string, Batches<Queued, InsertResult>>();
-    this.#batches.set(primary, known);
+    const known = this.#batches.getOrInsertComputed(
+      primary,
+      () => new Map<string, Batches<Queued, InsertResult>>(),
+    );
     const batches =
       known.get(shape) ??
       new Batches<Queued, InsertResult>(

@@ -100,8 +100,7 @@ export class Probes {
       this.#probes.delete(url);
     }
     for (const url of new Set(urls)) {
-      const probe = this.#probes.get(url) ?? new Probe(url, this.#onResult);
-      this.#probes.set(url, probe);
+      const probe = this.#probes.getOrInsertComputed(url, () => new Probe(url, this.#onResult));
       probe.poll();
     }
   }

@@ -128,7 +128,7 @@ const mayCall = (caller: Program, routine: Program): boolean =>
     : word(routine.name).test(caller.text);
 
 const word = (name: string, next = '(?!\\w)'): RegExp =>
-  new RegExp(`(?<!\\w)${name.toLowerCase().replaceAll(/\W/g, '\\$&')}${next}`);
+  new RegExp(`(?<!\\w)${RegExp.escape(name.toLowerCase())}${next}`);
 
 /**
  * Tests a program's text both with and without comments. The text cannot be tokenized reliably,

@@ -53,7 +53,7 @@ export function bestPattern(
 function expressionFor(pattern: string): RegExp {
   const source = pattern.replaceAll(
     /\\?(.)/gs,
-    (whole, character: string) => ({ '%': '.*', _: '.' })[whole] ?? character.replace(/\W/, '\\$&'),
+    (whole, character: string) => ({ '%': '.*', _: '.' })[whole] ?? RegExp.escape(character),
   );
   return new RegExp(`^${source}$`, 's');
 }

@@ -175,9 +175,7 @@ export class Traffic {
    */
   #tallyAt(ms: number): Tally {
     const moment = Math.max(this.#next, Math.floor(ms / MOMENT_MS));
-    const tally = this.#tallies.get(moment) ?? newTally();
-    this.#tallies.set(moment, tally);
-    return tally;
+    return this.#tallies.getOrInsertComputed(moment, newTally);
   }
 
   #heldAt(ms: number): number {

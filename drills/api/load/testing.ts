@@ -162,9 +162,7 @@ export class MemoryService {
       .toSorted((a, b) => a.sold_time.localeCompare(b.sold_time))
       .slice(0, limit);
     if (this.#faults.stale !== true) return now;
-    const old = this.#oldPages.get(query) ?? now;
-    this.#oldPages.set(query, old);
-    return old;
+    return this.#oldPages.getOrInsert(query, now);
   }
 }
 

@@ -148,9 +148,11 @@ export class Workload {
   }
 
   #memoryOf(worker: string): ClientState {
-    const memory = this.#memories.get(worker) ?? { completed: null, unclear: null, nextPage: null };
-    this.#memories.set(worker, memory);
-    return memory;
+    return this.#memories.getOrInsertComputed(worker, () => ({
+      completed: null,
+      unclear: null,
+      nextPage: null,
+    }));
   }
 
   /** Returns a random integer in [0, count). */

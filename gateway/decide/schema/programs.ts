@@ -265,8 +265,7 @@ export class Catalog {
     // Programs with the same body share their set of names.
     const lookups = new Map<ReadonlySet<string>, Lookup>();
     for (const caller of this.#all) {
-      const lookup = lookups.get(caller.names) ?? this.#lookUpBody(caller);
-      lookups.set(caller.names, lookup);
+      const lookup = lookups.getOrInsertComputed(caller.names, () => this.#lookUpBody(caller));
       const schemas = new Set([this.#schemaNamed(caller.schema), ...lookup.schemas]);
       const mentions = mentionsOf(caller);
       const callees = programsIn(schemas, lookup.handles).filter(({ handle }) => mentions(handle));

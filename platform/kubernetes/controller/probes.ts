@@ -21,8 +21,10 @@ export function backgroundProber(kube: Kube): Prober {
   const probes = new Map<string, { result: Probe; retryAt: number }>();
   return (members, image) => {
     const key = JSON.stringify(probePod(members, image));
-    const entry = probes.get(key) ?? { result: { kind: 'pending' }, retryAt: 0 };
-    probes.set(key, entry);
+    const entry = probes.getOrInsertComputed(key, () => ({
+      result: { kind: 'pending' },
+      retryAt: 0,
+    }));
     if (performance.now() >= entry.retryAt) {
       entry.retryAt = Infinity;
       void run(kube, members, image).then((result) => {

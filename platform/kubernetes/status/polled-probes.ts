@@ -47,8 +47,7 @@ export class PolledProbes implements Probes {
   readonly script: Probes['script'] = async (kube, where, script) => {
     const key = `${kube.namespace}/${where.pod}/${where.container}`;
     const isFirst = !this.#outputs.has(key);
-    const kept = this.#outputs.get(key) ?? { output: '', dueMs: 0 };
-    this.#outputs.set(key, kept);
+    const kept = this.#outputs.getOrInsertComputed(key, () => ({ output: '', dueMs: 0 }));
     if (performance.now() < kept.dueMs) return kept.output;
     kept.dueMs = Infinity;
     const read = EXEC_PROBES.script(kube, where, script)

@@ -56,8 +56,10 @@ export class SelfTests {
     await this.#enabled.promise;
     const { name, kind, health } = run.spec();
     if (health === undefined || run.signal.aborted) return;
-    const layer = this.#layers.get(kind) ?? new LayerHealth(WITHDRAWABLE.has(kind));
-    this.#layers.set(kind, layer);
+    const layer = this.#layers.getOrInsertComputed(
+      kind,
+      () => new LayerHealth(WITHDRAWABLE.has(kind)),
+    );
     const isWithdrawn = (): boolean => layer.stateOf(name).inService === false;
     // A withdrawal outlasts a restart, which rarely repairs a broken network.
     run.signal.addEventListener('abort', () => isWithdrawn() || layer.forget(name));

@@ -48,9 +48,7 @@ export class Stock {
    */
   run(script: Script): Promise<StockRun> {
     const key = JSON.stringify(script);
-    const result = this.#runs.get(key) ?? this.#enqueue(() => this.#run(script));
-    this.#runs.set(key, result);
-    return result;
+    return this.#runs.getOrInsertComputed(key, () => this.#enqueue(() => this.#run(script)));
   }
 
   async globalVariables(): Promise<readonly RowDataPacket[]> {

@@ -323,8 +323,7 @@ function knownAs(sql: string): Known {
 
 /** Runs a statement. Its `done` callback is called at most once. */
 export function execute(mysqld: Mysqld, session: ServerSession, statement: Statement): void {
-  const found = known.get(statement.sql) ?? knownAs(statement.sql);
-  known.set(statement.sql, found);
+  const found = known.getOrInsertComputed(statement.sql, () => knownAs(statement.sql));
   const [kind, handler] = found;
   if (mysqld.lockHolder === session)
     mysqld.member.respondedAt.set(session.toPeer.to, mysqld.system.timeline.now);
