@@ -5,26 +5,23 @@
 # A second image, only for edge.virtualIp:
 #   docker build --target keepalived -t holdfast-keepalived:dev .
 
-FROM node:24-slim AS packages
+FROM node:26-slim AS packages
 WORKDIR /holdfast
 # An installed package has the lock file as package-lock.image.json.
 COPY package.json package-lock*.json ./
-COPY packaging/node packaging/node
-# The locked versions, without install scripts, and without what only a local stack loads. The image has
-# the build of Node that the tests use: that of the base image may lack TypeScript support.
+# The locked versions, without install scripts, and without what only a local stack loads.
 RUN { [ -e package-lock.json ] || mv package-lock.image.json package-lock.json; } \
   && npm ci --omit=dev --ignore-scripts --no-audit --no-fund \
-  && rm -rf node_modules/.bin node_modules/@conda-org/rattler node_modules/fflate \
-  && cp "$(node -p "require('./packaging/node/find.cjs').findNode('/tmp')")" /node
+  && rm -rf node_modules/.bin node_modules/@conda-org/rattler node_modules/fflate
 
 # It runs as root, because Kubernetes grants added capabilities to no other user.
 FROM debian:bookworm-slim AS keepalived
 RUN apt-get update \
-  && apt-get install -y --no-install-recommends keepalived nftables iproute2 \
+  && apt-get install -y --no-install-recommends keepalived nftables iproute2 libatomic1 \
   && rm -rf /var/lib/apt/lists/*
 ENV NODE_ENV=production
 WORKDIR /holdfast
-COPY --from=packages /node /usr/local/bin/node
+COPY --from=packages /usr/local/bin/node /usr/local/bin/node
 COPY --from=packages /holdfast/node_modules node_modules
 COPY package.json run.ts ./
 COPY common common
@@ -34,10 +31,9 @@ ENV NODE_COMPILE_CACHE=/holdfast/compiled
 RUN timeout -s KILL 60 node --max-semi-space-size=1 run.ts virtual-ip 2>&1 | grep -q 'NODE_NAME is not set'
 CMD ["node", "run.ts", "virtual-ip"]
 
-FROM node:24-slim
+FROM node:26-slim
 ENV NODE_ENV=production
 WORKDIR /holdfast
-COPY --from=packages /node /usr/local/bin/node
 COPY --from=packages /holdfast/node_modules node_modules
 COPY package.json run.ts ./
 COPY common common

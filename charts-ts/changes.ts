@@ -110,15 +110,13 @@ export function forbiddenChanges(
       return [
         `create.redisClaims: the claims of a StatefulSet are immutable, so this cannot change to ${newSize !== ''}`,
       ];
-    return (
-      Object.keys(are)
-        .filter((key) => were[key] !== are[key])
-        // The API server stores 2048Mi as 2Gi.
-        .filter((key) => key !== 'storage.size' || mebibytes(oldSize) !== mebibytes(newSize))
-        .map(
-          (key) =>
-            `${name}.${key}: this StatefulSet field is immutable, and cannot change from "${were[key]}" to "${are[key]}"`,
-        )
-    );
+    return Object.keys(are)
+      .filter((key) => were[key] !== are[key])
+      // The API server stores 2048Mi as 2Gi.
+      .filter((key) => key !== 'storage.size' || mebibytes(oldSize) !== mebibytes(newSize))
+      .map(
+        (key) =>
+          `${name}.${key}: this StatefulSet field is immutable, and cannot change from "${were[key]}" to "${are[key]}"`,
+      );
   });
 }

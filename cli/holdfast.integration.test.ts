@@ -6,7 +6,6 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { asEnvironment, freeConfig } from '../drills/harness/cli.ts';
 import { temporaryDirectory } from '../testing/harness/directory.ts';
 import { TestStack } from '../testing/harness/test-stack.ts';
 
@@ -22,37 +21,11 @@ async function run(...args: readonly string[]): Promise<readonly [code: unknown,
   return [child.exitCode ?? (await once(child, 'close'))[0], error];
 }
 
-test(
-  'on an old Node, the launcher reruns itself with the Node from node_modules',
-  LIMIT,
-  async () => {
-    const directory = temporaryDirectory('holdfast-command-');
-    const expected = [
-      3,
-      `holdfast is not running with the data directory ${directory}. ` +
-        'Start it with npx holdfast start.\nError code: NOT_RUNNING\n',
-    ];
-    assert.deepEqual(await run(COMMAND, 'status', '--data', directory), expected);
-    assert.deepEqual(await run(AS_NODE_20, COMMAND, 'status', '--data', directory), expected);
-  },
-);
-
-test(
-  'killing the launcher also stops the stack that it started in a newer Node process',
-  LIMIT,
-  async () => {
-    const directory = temporaryDirectory('holdfast-command-');
-    const env = { ...process.env, ...asEnvironment(await freeConfig()) };
-    const child = spawn(process.execPath, [AS_NODE_20, COMMAND, 'start', '--data', directory], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-      env,
-    });
-    await once(child.stdout, 'data');
-    child.kill('SIGKILL');
-    // The relaunched process inherits the stdout pipe, so 'close' fires only after it has exited too.
-    await once(child, 'close');
-  },
-);
+test('on an old Node.js, names the required version', LIMIT, async () => {
+  const [code, error] = await run(AS_NODE_20, COMMAND, 'status');
+  assert.equal(code, 1);
+  assert.match(error, /^holdfast needs Node\.js 26 or later, and this is 20\.1\.0\./);
+});
 
 test('targets Kubernetes when run as a kubectl plugin', LIMIT, async () => {
   const plugin = join(temporaryDirectory('holdfast-command-'), 'kubectl-holdfast');

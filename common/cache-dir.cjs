@@ -1,5 +1,5 @@
-// Locates holdfast's cache directory. This is CommonJS, because the CLI launcher loads it before it
-// has found a Node version that runs TypeScript.
+// Locates holdfast's cache directory. This is CommonJS, because preload.cjs needs it before any
+// TypeScript is loaded.
 'use strict';
 
 const { existsSync } = require('node:fs');

@@ -45,9 +45,9 @@ const call: fc.Arbitrary<Call> = fc
     next,
   }));
 
-test('the linearizability search agrees with brute force', () => {
+test('the linearizability search agrees with brute force', async () => {
   const counts = { explained: 0, unexplained: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(call, { minLength: 1, maxLength: 7 }), (calls) => {
       const isExplained = firstUnexplained(calls, MODEL) === undefined;
       counts[isExplained ? 'explained' : 'unexplained'] += 1;

@@ -12,7 +12,6 @@
  */
 
 import { once } from 'node:events';
-import { setFlagsFromString } from 'node:v8';
 import type { Variables } from '../common/config/environment.ts';
 import { readShards } from '../common/config/shard-access.ts';
 import { passwordVariable } from '../common/deployment/gateway-settings.ts';
@@ -48,11 +47,6 @@ function followCertificate(files: PemFiles, log: Log): ServedCertificate | undef
 async function main(): Promise<void> {
   const settings = new LiveSettings(process.env);
   let config = gatewayConfig(settings.variables);
-  // Make V8 free the buffers of streamed query results sooner. V8 collects buffers when their total
-  // size reaches a multiple of this flag's value, which by default comes to 90 MB. The flag is set
-  // here instead of on the command line, where it would keep a Node version without the flag from
-  // starting.
-  setFlagsFromString('--scavenger-max-new-space-capacity-mb=4');
   const { index, host } = config;
   const log = createLog(`gateway-${index}`, config.logLevel);
   const metrics = createMetrics();

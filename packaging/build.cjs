@@ -1,5 +1,5 @@
 // `npm run build`: compiles the source into lib/, because Node does not strip types below
-// node_modules. lib/ mirrors the source tree. Runs on Node 20.
+// node_modules. lib/ mirrors the source tree.
 'use strict';
 
 const { execFileSync } = require('node:child_process');

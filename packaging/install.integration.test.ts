@@ -167,11 +167,6 @@ test(
   },
 );
 
-test('installing the npm package does not add a node binary to the project', LONG, async () => {
-  const { cwd } = await project();
-  assert.equal(existsSync(join(cwd, 'node_modules/.bin/node')), false);
-});
-
 test(
   'the npm package contains every file that the Dockerfile copies, and no tests',
   LONG,

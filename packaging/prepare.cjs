@@ -1,5 +1,5 @@
 // npm's `prepare` script. It builds lib/ when the package is packed, or installed from a path or a
-// git URL, and does nothing when a checkout installs its own dependencies. Runs on Node 20.
+// git URL, and does nothing when a checkout installs its own dependencies.
 'use strict';
 
 const { execFileSync } = require('node:child_process');

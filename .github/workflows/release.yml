@@ -19,7 +19,7 @@ jobs:
         run: test "$GITHUB_REF_NAME" = "v$(jq -r .version package.json)"
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - name: The tag says that the whole release check passed for this source
         run: |
           npm ci
@@ -87,7 +87,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       # npm's provenance check needs the repository in package.json.
       - run: npm ci && npm pkg set "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git" && npm pack
       - uses: azure/setup-helm@v4

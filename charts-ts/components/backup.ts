@@ -135,6 +135,9 @@ export function identityOf({ repository, serviceAccount }: Settings['backup' | '
   };
 }
 
+/** Node.js, and the one library that it needs and MySQL's image may lack. */
+const NODE_FILES = '/usr/local/bin/node /usr/lib/*-linux-gnu/libatomic.so.1';
+
 /** The init containers that copy Node, our code and restic to the tools volume. */
 export function toolContainers(settings: Settings): V1Container[] {
   const copying = (name: string, image: 'holdfast' | 'restic', files: string): V1Container => ({
@@ -145,11 +148,7 @@ export function toolContainers(settings: Settings): V1Container[] {
   });
   return [
     // Relative paths start at the image's working directory, which contains our code.
-    copying(
-      'copy-node',
-      'holdfast',
-      '/usr/local/bin/node package.json run.ts node_modules common data',
-    ),
+    copying('copy-node', 'holdfast', `${NODE_FILES} package.json run.ts node_modules common data`),
     copying('copy-restic', 'restic', '/usr/bin/restic /etc/ssl/certs/ca-certificates.crt'),
   ];
 }
@@ -166,6 +165,7 @@ const toolUser = (
   env: [
     // PATH includes MySQL Shell's directory, because that is where the MySQL image has mysqlbinlog.
     variable('PATH', `${TOOLS}:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec/mysqlsh`),
+    variable('LD_LIBRARY_PATH', TOOLS),
     variable('SSL_CERT_FILE', `${TOOLS}/ca-certificates.crt`),
     variable('BACKUP_SETTINGS_FILE', `${SETTINGS_MOUNT.mountPath}/settings`),
     ...env,

@@ -525,6 +525,8 @@ spec:
           env:
             - name: PATH
               value: /holdfast:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec/mysqlsh
+            - name: LD_LIBRARY_PATH
+              value: /holdfast
             - name: SSL_CERT_FILE
               value: /holdfast/ca-certificates.crt
             - name: BACKUP_SETTINGS_FILE
@@ -665,7 +667,7 @@ spec:
         - command:
             - sh
             - -c
-            - cp -RL /usr/local/bin/node package.json run.ts node_modules common data /tools
+            - cp -RL /usr/local/bin/node /usr/lib/*-linux-gnu/libatomic.so.1 package.json run.ts node_modules common data /tools
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
           name: copy-node

@@ -89,7 +89,7 @@ function checkOperations(a: Set<string>, b: Set<string>): void {
   assert.equal(overlapsText(left, rightText), !a.isDisjointFrom(b));
 }
 
-test('every set operation matches a reference model of individual GTIDs', () => {
-  fc.assert(fc.property(transactions, transactions, checkOperations));
-  fc.assert(fc.property(largeModel, largeModel, checkOperations), { numRuns: 50 });
+test('every set operation matches a reference model of individual GTIDs', async () => {
+  await fc.assert(fc.property(transactions, transactions, checkOperations));
+  await fc.assert(fc.property(largeModel, largeModel, checkOperations), { numRuns: 50 });
 });

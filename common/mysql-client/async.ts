@@ -38,27 +38,12 @@ export const endOfTurn = (): Promise<void> =>
 export const between = ([least, most]: readonly [number, number]): number =>
   least + Math.random() * (most - least);
 
-/** Replaces `Promise.withResolvers()`, because applications may run this client on Node 20. */
-export function withResolvers<T>(): {
-  readonly promise: Promise<T>;
-  readonly resolve: (value: T | PromiseLike<T>) => void;
-  readonly reject: (reason?: unknown) => void;
-} {
-  let resolve!: (value: T | PromiseLike<T>) => void;
-  let reject!: (reason?: unknown) => void;
-  const promise = new Promise<T>((onValue, onError) => {
-    resolve = onValue;
-    reject = onError;
-  });
-  return { promise, resolve, reject };
-}
-
 /**
  * The promise's result, unless the signal is aborted first.
  * @throws the signal's reason
  */
 export async function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  const aborted = withResolvers<never>();
+  const aborted = Promise.withResolvers<never>();
   const abort = (): void => aborted.reject(signal.reason);
   signal.addEventListener('abort', abort, { once: true });
   if (signal.aborted) abort();
@@ -140,7 +125,7 @@ export class Semaphore {
       this.#free -= 1;
       return;
     }
-    const turn = withResolvers<void>();
+    const turn = Promise.withResolvers<void>();
     this.#waiting.push({ enter: turn.resolve, signal });
     await (signal === undefined ? turn.promise : unlessAborted(turn.promise, signal));
   }

@@ -38,7 +38,7 @@ const validFor = (days: number): { notBefore: Date; notAfter: Date } => ({
 
 const pemOf = (certificate: X509.X509Certificate, key: webcrypto.CryptoKey): Certified => ({
   certificate: `${certificate.toString('pem')}\n`,
-  key: KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString(),
+  key: KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }),
 });
 
 /**

@@ -109,7 +109,7 @@ export function readCertificateOfAnyDate(files: PemFiles): Certificate {
     );
   // Put the leaf certificate first, because nginx uses the first one as the server certificate.
   const cert = [leaf, ...chain.filter((one) => one !== leaf)].map((one) => one.toString()).join('');
-  const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+  const key = privateKey.export({ type: 'pkcs8', format: 'pem' });
   orRefuse(
     // Validate at OpenSSL security level 2, the default of current Linux distributions. At that
     // level, nginx would fail every handshake with a certificate that is too weak.

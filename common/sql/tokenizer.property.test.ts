@@ -23,7 +23,7 @@ function tokensOf(sql: string, dialect: Dialect): readonly (readonly [TokenKind,
   return found;
 }
 
-test('the tokenizer terminates on any input, and returns tokens in order and within the bounds of the input', () => {
+test('the tokenizer terminates on any input, and returns tokens in order and within the bounds of the input', async () => {
   const property = fc.property(texts, dialects, (sql, dialect) => {
     const tokens = new Tokenizer(Buffer.from(sql, 'latin1'), dialect);
     for (let end = 0, count = 0; tokens.next() !== 'end'; end = tokens.end, count += 1) {
@@ -32,10 +32,10 @@ test('the tokenizer terminates on any input, and returns tokens in order and wit
     }
     assert.deepEqual([tokens.next(), tokens.end], ['end', sql.length]);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test('the tokenizer reads a quoted string or identifier as one token whatever it contains, even inside a versioned comment', () => {
+test('the tokenizer reads a quoted string or identifier as one token whatever it contains, even inside a versioned comment', async () => {
   const property = fc.property(texts, dialects, fc.boolean(), (text, dialect, doubles) => {
     const escaped = dialect.hasEscapes ? text.replaceAll('\\', '\\\\') : text;
     const string = `'${escaped.replaceAll("'", doubles || !dialect.hasEscapes ? "''" : "\\'")}'`;
@@ -47,15 +47,15 @@ test('the tokenizer reads a quoted string or identifier as one token whatever it
       ['string', `$t$${text}$t$`],
     ]);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test('a comment with any content does not change the tokens after it', () => {
+test('a comment with any content does not change the tokens after it', async () => {
   const property = fc.property(texts, texts, (text, sql) => {
     const block = `/* ${text.replaceAll('*/', '* /')}*/`;
     const line = text.replaceAll('\n', ' ').replaceAll('\0', ' ');
     for (const comment of [block, `/*!99999 ${block} */`, `#${line}\n`, `-- ${line}\n`])
       assert.deepEqual(tokensOf(comment + sql, DEFAULT_DIALECT), tokensOf(sql, DEFAULT_DIALECT));
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });

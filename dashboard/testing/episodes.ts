@@ -81,9 +81,13 @@ export async function runEpisodes(
   const all = Object.entries(EPISODES);
   const plans = fc.tuple(
     fc.shuffledSubarray(all, { minLength: all.length }),
-    fc.infiniteStream(fc.nat()),
+    fc.iterator(fc.nat(), { minLength: Infinity }),
   );
-  const [[order, choices] = assert.fail()] = fc.sample(plans, { seed, numRuns: 1, unbiased: true });
+  const [[order, choices] = assert.fail()] = await fc.sample(plans, {
+    seed,
+    numRuns: 1,
+    unbiased: true,
+  });
   const oneOf = (names: readonly string[]): string =>
     names[Number(choices.next().value) % names.length] ?? '';
   const expect = (state: RegExp): Promise<void> => assertAgreement(stack, page, state);

@@ -69,7 +69,7 @@ test('keeps the only copy, errant transactions, and the logs of a member whose G
   assert.equal(purged(1, { members: reset, member: 'mysql-1' }), 'blocked');
 });
 
-test('any plan spares last copies, names what it overrules, and stops only for a reason', () => {
+test('any plan spares last copies, names what it overrules, and stops only for a reason', async () => {
   const position = fc.integer({ min: 0, max: 10 });
   const replica = fc.record({ applied: position, isUp: fc.boolean() });
   const free = fc.integer({ min: 0, max: 300 });
@@ -106,5 +106,5 @@ test('any plan spares last copies, names what it overrules, and stops only for a
       assert.equal(plan.abandoned.length, replicas.filter(({ applied }) => applied < files).length);
     },
   );
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });

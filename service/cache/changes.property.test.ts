@@ -23,9 +23,9 @@ function history(
 const chance = double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
 const chances = array(chance, { minLength: 40, maxLength: 90 });
 
-test('a cached response is still correct after any row change for which affects() is false', () => {
+test('a cached response is still correct after any row change for which affects() is false', async () => {
   const seen = { affected: 0, spared: 0, needless: 0 };
-  check(
+  await check(
     property(chances, constantFrom(...KEYS), (drawn, key) => {
       for (const { before, change, after } of history(drawn)) {
         const page = pageOf(key, before);
@@ -43,8 +43,8 @@ test('a cached response is still correct after any row change for which affects(
   assert.ok(seen.affected > 5000 && seen.spared > 20_000, JSON.stringify(seen));
 });
 
-test('if no single row change invalidates a cached response, the response is still correct after all of those changes', () => {
-  check(
+test('if no single row change invalidates a cached response, the response is still correct after all of those changes', async () => {
+  await check(
     property(chances, constantFrom(...KEYS), nat(29), (drawn, key, from) => {
       const steps = history(drawn).slice(from);
       const first = steps[0]?.before ?? new Map();

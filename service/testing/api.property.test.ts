@@ -23,9 +23,9 @@ function onlyProblems(run: () => unknown): void {
   }
 }
 
-test('a price with two decimal places survives a round trip through DECIMAL', () => {
+test('a price with two decimal places survives a round trip through DECIMAL', async () => {
   const cents = fc.bigInt({ min: 0n, max: 999_999_999_999_999n });
-  fc.assert(
+  await fc.assert(
     fc.property(cents, (sum) => {
       const text = `${sum / 100n}.${String(sum % 100n).padStart(2, '0')}`;
       const values = resource.validate(JSON.parse(`{"address":"x","price":${text}}`));
@@ -37,11 +37,11 @@ test('a price with two decimal places survives a round trip through DECIMAL', ()
   );
 });
 
-test('the API returns a timestamp with any UTC offset as the same instant, truncated to seconds', () => {
+test('the API returns a timestamp with any UTC offset as the same instant, truncated to seconds', async () => {
   const moment = fc.integer({ min: Date.UTC(1001, 0, 1), max: Date.UTC(9998, 11, 31) });
   const offset = fc.integer({ min: -1439, max: 1439 });
   const twoDigits = (value: number): string => String(value).padStart(2, '0');
-  fc.assert(
+  await fc.assert(
     fc.property(moment, offset, (ms, minutes) => {
       const local = new Date(ms + minutes * 60_000).toISOString().slice(0, 23);
       const size = Math.abs(minutes);
@@ -53,11 +53,11 @@ test('the API returns a timestamp with any UTC offset as the same instant, trunc
   );
 });
 
-test('any pagination cursor decodes to the values that were encoded, and is rejected if one character is changed', () => {
+test('any pagination cursor decodes to the values that were encoded, and is rejected if one character is changed', async () => {
   const min = new Date('1000-01-01T00:00:00Z');
   const max = new Date('9999-12-31T23:59:59Z');
   const date = fc.option(fc.date({ min, max, noInvalidDate: true }));
-  fc.assert(
+  await fc.assert(
     fc.property(date, id, fc.nat(), (sold, number, place) => {
       const sortedBy = sold?.toISOString().slice(0, 19).replace('T', ' ') ?? null;
       const text = cursors.write({ sortedBy, id: number });
@@ -69,7 +69,7 @@ test('any pagination cursor decodes to the values that were encoded, and is reje
   );
 });
 
-test('any JSON request body is either rejected with a 4xx error, or yields a row that is unchanged by serializing and parsing it again', () => {
+test('any JSON request body is either rejected with a 4xx error, or yields a row that is unchanged by serializing and parsing it again', async () => {
   const key = fc.constantFrom(...Object.keys(resource.fields), 'id', '__proto__', 'constructor');
   const value = fc.oneof(
     fc.jsonValue(),
@@ -78,7 +78,7 @@ test('any JSON request body is either rejected with a 4xx error, or yields a row
     fc.string({ unit: 'binary' }),
   );
   const body = fc.oneof(fc.jsonValue(), fc.dictionary(fc.oneof(key, fc.string()), value));
-  fc.assert(
+  await fc.assert(
     fc.property(body, id, (sent, number) => {
       onlyProblems(() => resource.validate(sent));
       onlyProblems(() => {

@@ -160,7 +160,7 @@ function forThisMachine(cases: readonly Case[], names: readonly string[]): reado
   const slow = cases.filter(({ hasSlowDisk, hasSlowReads }) => hasSlowDisk ?? hasSlowReads);
   if (slow.length === 0 || supportsSlowDisk()) return cases;
   for (const { name } of slow) {
-    const refusal = `${name} requires Linux and a C compiler (cc) on PATH.`;
+    const refusal = `${name} requires Linux and a C23 compiler (cc) on PATH.`;
     if (names.includes(name)) throw new UsageError(refusal);
     say(`Skipped: ${refusal}`);
   }

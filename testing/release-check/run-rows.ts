@@ -28,7 +28,7 @@ function start(row: Row, titles: readonly string[]): Measured {
     ...titles.map((title) => `--test-name-pattern=^${title}$`),
   ];
   const options = file.endsWith('.test.ts') ? testOptions : [];
-  const argv = [process.execPath, '--require=./common/node-24.cjs', ...options, file, ...args];
+  const argv = [process.execPath, '--require=./common/preload.cjs', ...options, file, ...args];
   return startMeasured(['sh', '-c', 'echo $$; exec "$@" 2>&1', 'row', ...argv], {
     ...env,
     HOLDFAST_TIER: onlySlowTests ? 'slow' : 'full',

@@ -61,7 +61,7 @@ function isInstalled([name, range]: readonly [string, string]): boolean {
 async function installDependencies(cwd: string): Promise<void> {
   if (Object.entries(manifestIn(cwd).dependencies).every(isInstalled))
     return symlinkSync(join(ROOT, 'node_modules'), join(cwd, 'node_modules'));
-  // The optional packages are Node binaries. Skip them, and run the release on the current Node.
+  // The optional packages of a release are Node binaries. Skip them, and run the release on the current Node.
   const flags = ['--omit=optional', '--ignore-scripts', '--no-audit', '--prefer-offline'];
   await run(['npm', 'ci', '--include=dev', ...flags], { cwd });
 }

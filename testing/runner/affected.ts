@@ -16,7 +16,7 @@ const PATH = /['"`]([\w./-]+\.\w+|Dockerfile)['"`]/g;
 const TYPE_IMPORT = /^import type [^;]*;/gm;
 /** A test that finds its input by listing files, such as the check of the documentation's links. */
 const LISTS_FILES = /\bglobSync\(|ls-files|\btestFiles\(/;
-const AFFECTS_ALL = /^(?:package(?:-lock)?\.json|common\/node-24\.cjs)$/;
+const AFFECTS_ALL = /^(?:package(?:-lock)?\.json|common\/preload\.cjs)$/;
 
 const isTest = (file: string): boolean => file.endsWith('.test.ts');
 

@@ -18,7 +18,7 @@ export const CHECK: Job = {
   needs: 'nothing',
 };
 
-const TEST = [process.execPath, '--require=./common/node-24.cjs', '--test', '--test-reporter=spec'];
+const TEST = [process.execPath, '--require=./common/preload.cjs', '--test', '--test-reporter=spec'];
 const UNIT_TEST = [...TEST, '--test-timeout=120000'];
 
 /** Hooks, and the state of a process or its clock, which would reach the other files of a batch. */

@@ -8,7 +8,7 @@ const kinds = fc.array(fc.constantFrom('nothing', 'core', 'machine'), { maxLengt
 
 test('every job runs once and within the limits, whichever ends first', () =>
   fc.assert(
-    fc.asyncProperty(
+    fc.property(
       kinds,
       fc.integer({ min: 1, max: 4 }),
       fc.scheduler(),

@@ -1,4 +1,3 @@
-import { withResolvers } from '../async.ts';
 import { DeadlineError, AttemptAbandoned } from '../errors.ts';
 import type { MemberPool, Results, Session } from './connections.ts';
 
@@ -50,7 +49,7 @@ export async function sendWatched(
   { deadline, signal, isBatch = false }: Limits,
 ): Promise<Results> {
   const sentAt = performance.now();
-  const outcome = withResolvers<Results>();
+  const outcome = Promise.withResolvers<Results>();
   let timer: NodeJS.Timeout | undefined;
   let isSettled = false;
   const isOver = (): boolean => isSettled || session.lost;

@@ -1,4 +1,3 @@
-import { withResolvers } from '../async.ts';
 import { PACE } from './pace.ts';
 
 /** Tracks whether anything uses a topology, and the wait for current polls after a rest. */
@@ -24,7 +23,7 @@ export class Rest {
     this.#usedAt = performance.now();
     if (!this.#hasRested) return false;
     this.#hasRested = false;
-    const { promise, resolve } = withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const timer = setTimeout(() => this.awake(), PACE.waking);
     this.waking = promise;
     this.#endWaking = () => {

@@ -1,4 +1,4 @@
-import { between, unlessAborted, withResolvers } from '../async.ts';
+import { between, unlessAborted } from '../async.ts';
 import { type MemberPool, Pool, type Target } from '../connections/connections.ts';
 import { ConnectionShare } from '../connections/share.ts';
 import type { Log } from '../log.ts';
@@ -195,7 +195,7 @@ export class WatchedTopology implements Topology {
     this.#writtenAt = now();
     if (this.#primary === undefined) for (const watch of this.#watches) this.#keepSpare(watch);
     while (this.#primary === undefined) {
-      const { promise: change, resolve } = withResolvers<void>();
+      const { promise: change, resolve } = Promise.withResolvers<void>();
       const stop = this.onChange(resolve);
       await unlessAborted(change, signal).finally(stop);
     }

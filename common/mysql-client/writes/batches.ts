@@ -1,4 +1,4 @@
-import { unlessAborted, withResolvers } from '../async.ts';
+import { unlessAborted } from '../async.ts';
 import { classify } from '../errors.ts';
 
 export interface BatchPace {
@@ -54,7 +54,7 @@ export class Batches<W, A> {
    * @throws the error from `Sender.alone`, or the failed batch's error if the member is unavailable
    */
   add(write: W, signal: AbortSignal): Promise<A> {
-    const response = withResolvers<A>();
+    const response = Promise.withResolvers<A>();
     this.#queue.push({ write, signal, response });
     this.#onAdd?.();
     void this.#next();
@@ -82,7 +82,7 @@ export class Batches<W, A> {
   async #gather(responded: number, commitMs: number): Promise<void> {
     const { size, gatherMs } = this.#pace;
     const expected = Math.min(size, this.#queue.length + responded);
-    const all = withResolvers<void>();
+    const all = Promise.withResolvers<void>();
     this.#onAdd = () => {
       if (this.#queue.length >= expected) all.resolve();
     };
@@ -123,7 +123,7 @@ export class Batches<W, A> {
 
 /** Returns the promise's result, or undefined if it takes longer than `ms` milliseconds. */
 async function atMost<T>(ms: number, promise: Promise<T>): Promise<T | undefined> {
-  const over = withResolvers<undefined>();
+  const over = Promise.withResolvers<undefined>();
   const timer = setTimeout(over.resolve, ms, undefined);
   const result = await Promise.race([promise, over.promise]);
   clearTimeout(timer);

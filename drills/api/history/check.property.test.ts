@@ -61,8 +61,8 @@ function seenOf(steps: readonly Step[]): {
 const certain = (steps: readonly Step[]): readonly Step[] =>
   steps.filter(({ kind }) => kind !== 'delete').map((one) => ({ ...one, hasResponse: true }));
 
-test('the history checker finds no violation in any linearizable history of a row', () => {
-  fc.assert(
+test('the history checker finds no violation in any linearizable history of a row', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
       const { operations, final } = seenOf(steps);
       assert.deepEqual(wrongIn(operations, final), []);
@@ -71,8 +71,8 @@ test('the history checker finds no violation in any linearizable history of a ro
   );
 });
 
-test("the history checker always detects the loss of a row's last acknowledged write", () => {
-  fc.assert(
+test("the history checker always detects the loss of a row's last acknowledged write", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 15 }), (steps) => {
       const { operations, final } = seenOf(certain(steps));
       const last = replace([900, 910], [7, 'a', 999]);
@@ -82,8 +82,8 @@ test("the history checker always detects the loss of a row's last acknowledged w
   );
 });
 
-test('the history checker always detects a read that misses an acknowledged write', () => {
-  fc.assert(
+test('the history checker always detects a read that misses an acknowledged write', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 15 }), (steps) => {
       const { operations, final } = seenOf(certain(steps));
       const later = [

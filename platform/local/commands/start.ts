@@ -213,10 +213,6 @@ function stopRequests(display: Display): StopRequests {
   const ancestors = ancestorsUpToNpm();
   if (ancestors.length > 0)
     whenOneEnds(ancestors, () => stopping.abort(new Error('npm has exited')));
-  // If the launcher (cli/holdfast.cjs) started this process with another Node version, the IPC
-  // channel closes when the launcher exits. The stack then stops too.
-  process.once('disconnect', () => request('the parent process has exited'));
-  process.channel?.unref();
   // Ignores write errors: when npm is killed the output pipes break, but the servers must still be
   // stopped.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);

@@ -17,10 +17,7 @@ const LEAST_MEMORY_BYTES = { start: 2e9, running: 300e6 } as const;
 
 const gigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`;
 
-/**
- * Checks only the operating system. The launcher has already switched to a supported Node.js
- * version.
- */
+/** Checks only the operating system. The launcher has already checked the version of Node.js. */
 const judgeSystem = ({ platform, nodeVersion }: Machine): Finding =>
   ['linux', 'darwin'].includes(platform)
     ? ok('node', `Node.js ${nodeVersion} on ${platform}.`)

@@ -1,13 +1,12 @@
-import { spawnSync } from 'node:child_process';
 import { Problem } from '../../../common/errors/problem.ts';
+import { missingForPreload } from '../../../drills/harness/preload.ts';
 import { Latency } from '../../../drills/production/latency.ts';
 
 /** The time that is added to each sync, to imitate a cloud provider's network disk. */
 export const SLOW_SYNC_MS = 2;
 
 /** Whether this machine can compile and preload the library that delays syncs. */
-export const supportsSlowDisk = (): boolean =>
-  process.platform === 'linux' && spawnSync('cc', ['--version']).error === undefined;
+export const supportsSlowDisk = (): boolean => missingForPreload() === undefined;
 
 /** Delays the syncs of running servers, so that cases for both disks can share their clusters. */
 export class SlowDisk {

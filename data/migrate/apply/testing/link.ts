@@ -48,7 +48,10 @@ export async function link(origin: PlainServer, destination: PlainServer, schema
     return {
       ended,
       lags,
-      caughtUp: async () => Promise.race([ended, untilApplied(session, await position(), signal)]),
+      caughtUp: async () => {
+        const target = await position();
+        return Promise.race([ended, untilApplied(session, target, signal)]);
+      },
       async [Symbol.asyncDispose]() {
         stop.abort();
         await settled;

@@ -14,7 +14,7 @@ export interface Pin {
   readonly packages: readonly PinnedPackage[];
 }
 
-/** The oldest glibc on which the pinned packages must run. Node.js 24 requires the same. */
+/** The oldest glibc on which the pinned packages must run. Node.js 26 requires the same. */
 export const GLIBC = '2.28';
 
 const PINS: Readonly<Partial<Record<Product, Pin>>> = LINUX_64;

@@ -1,22 +1,20 @@
-// Preloaded by the scripts in package.json. Prints the remedy if Node is too old or dependencies
-// are missing, so this file must itself run on old Node versions.
+// Loaded first by the CLI and by the scripts in package.json. Prints the remedy if Node.js is too
+// old or dependencies are missing, so this file must itself run on old versions.
 'use strict';
 
 const { existsSync } = require('node:fs');
 const path = require('node:path');
 
-const NEEDED = 24;
+const NEEDED = 26;
 
 function problem() {
+  const found = process.versions.node;
+  if (Number(found.split('.')[0]) < NEEDED)
+    return `holdfast needs Node.js ${NEEDED} or later, and this is ${found}. Install it from https://nodejs.org.`;
   // In an installed package, the dependencies may be in any ancestor's node_modules.
   if (!module.paths.some((directory) => existsSync(path.join(directory, 'mysql2'))))
     return 'The dependencies are not installed. Run npm ci first.';
-  const found = process.versions.node;
-  if (Number(found.split('.')[0]) >= NEEDED) return undefined;
-  return (
-    `This script needs Node ${NEEDED} or newer, and this is Node ${found}. Run npm ci without ` +
-    `--omit, which installs Node ${NEEDED} on macOS and on Linux with glibc, or install it yourself.`
-  );
+  return undefined;
 }
 
 const text = problem();
