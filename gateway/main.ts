@@ -47,6 +47,8 @@ function followCertificate(files: PemFiles, log: Log): ServedCertificate | undef
 async function main(): Promise<void> {
   const settings = new LiveSettings(process.env);
   let config = gatewayConfig(settings.variables);
+  // Each small buffer that a session keeps retains the whole pool that it came from, by default 64 KiB.
+  Buffer.poolSize = 8 * 1024;
   const { index, host } = config;
   const log = createLog(`gateway-${index}`, config.logLevel);
   const metrics = createMetrics();

@@ -1,4 +1,5 @@
 import { Buffer } from 'node:buffer';
+import { counted } from './garbage.ts';
 
 const EMPTY = Buffer.alloc(0);
 /** Extra capacity for the packets that the gateway inserts into a response. */
@@ -27,6 +28,7 @@ export class Inbox {
 
   /** Appends a chunk and takes ownership of it, which avoids a copy if the inbox is empty. */
   adopt(chunk: Buffer): void {
+    counted(chunk);
     if (this.length > 0) return this.append(chunk, chunk.length);
     return this.#use(chunk, chunk.length);
   }
@@ -78,7 +80,7 @@ export class Inbox {
     const isReusable = this.#views === 0 && length + more <= this.bytes.length;
     const bytes = isReusable
       ? this.bytes
-      : Buffer.allocUnsafe(length === 0 ? more + SPARE_BYTES : 2 * (length + more));
+      : counted(Buffer.allocUnsafe(length === 0 ? more + SPARE_BYTES : 2 * (length + more)));
     if (length > 0) this.bytes.copy(bytes, 0, this.start, this.end);
     this.#use(bytes, length);
   }
