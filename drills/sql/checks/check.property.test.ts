@@ -12,16 +12,16 @@ import {
 import { hasSerialOrder } from '../testing/model.ts';
 import { checkHistory } from './check.ts';
 
-function forSeeds(numRuns: number, check: (random: Random) => void): void {
-  fc.assert(
+function forSeeds(numRuns: number, check: (random: Random) => void): Promise<void> {
+  return fc.assert(
     fc.property(fc.noShrink(fc.noBias(fc.nat())), (seed) => check(new Random(seed))),
     { numRuns },
   );
 }
 
 for (const workload of WORKLOADS) {
-  test(`a correct history of ${workload} has no finding`, () => {
-    forSeeds(100, (random) => {
+  test(`a correct history of ${workload} has no finding`, async () => {
+    await forSeeds(100, (random) => {
       assert.deepEqual(
         checkHistory(historyOf(correctHistory(random, workload, random.whole(0, 200)))),
         [],
@@ -31,9 +31,9 @@ for (const workload of WORKLOADS) {
 }
 
 for (const workload of ['registers', 'lists'] as const) {
-  test(`the verdict on ${workload} equals that of trying every order`, () => {
+  test(`the verdict on ${workload} equals that of trying every order`, async () => {
     const verdicts = new Set<boolean>();
-    forSeeds(2000, (random) => {
+    await forSeeds(2000, (random) => {
       const operations = corrupted(random, correctHistory(random, workload, random.whole(2, 7)));
       const isCorrect = hasSerialOrder(operations);
       verdicts.add(isCorrect);
@@ -43,8 +43,8 @@ for (const workload of ['registers', 'lists'] as const) {
   });
 }
 
-test('a stale read after any history is reduced to the read and two writes', () => {
-  forSeeds(50, (random) => {
+test('a stale read after any history is reduced to the read and two writes', async () => {
+  await forSeeds(50, (random) => {
     const conflict = [
       operation(9000, 9001, { type: 'write', key: 1, value: 9000 }),
       operation(9002, 9003, { type: 'write', key: 1, value: 9002 }),
