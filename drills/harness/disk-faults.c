@@ -23,7 +23,8 @@ enum operation {
   READ = 1, WRITE = 2, SYNC = 4, OPEN = 8, UNLINK = 16, RENAME = 32, TRUNCATE = 64, CREATE = 128
 };
 enum program { MYSQLD = 1, SYNC_PROXY = 2 };
-enum { MAX_RULES = 32, POLL_MS = 20 };
+constexpr int MAX_RULES = 32;
+constexpr int POLL_MS = 20;
 
 struct rule {
   /* A mask, which is 0 while the rule is unused. */
@@ -42,14 +43,14 @@ static struct rules {
 
 static enum program program;
 
-__attribute__((constructor)) static void begin(void)
+[[gnu::constructor]] static void begin()
 {
   if (strcmp(program_invocation_short_name, "mysqld") == 0) program = MYSQLD;
-  else if (getenv("SYNC_PROXY_STATE_FILE") != NULL) program = SYNC_PROXY;
+  else if (getenv("SYNC_PROXY_STATE_FILE") != nullptr) program = SYNC_PROXY;
   const char *path = getenv("DISK_FAULTS_FILE");
-  int file = program == 0 || path == NULL ? -1 : open(path, O_RDWR | O_CLOEXEC);
+  int file = program == 0 || path == nullptr ? -1 : open(path, O_RDWR | O_CLOEXEC);
   if (file < 0) return;
-  void *mapped = mmap(NULL, sizeof none, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+  void *mapped = mmap(nullptr, sizeof none, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
   if (mapped != MAP_FAILED) rules = mapped;
   close(file);
 }
@@ -60,15 +61,15 @@ static struct rule *find_rule(enum operation operation, const char *path)
     if (!(rule->operations & operation) || !(rule->programs & program)) continue;
     if (fnmatch(rule->pattern, path, FNM_EXTMATCH) == 0) return rule;
   }
-  return NULL;
+  return nullptr;
 }
 
 /* Waits as the rules say, even if they change meanwhile. Returns the errno to fail with, or 0. */
 static int apply(enum operation operation, const char *path)
 {
   struct rule *rule = find_rule(operation, path);
-  if (rule != NULL) rule->matches++;
-  for (int64_t waited_ms = 0; rule != NULL; rule = find_rule(operation, path)) {
+  if (rule != nullptr) rule->matches++;
+  for (int64_t waited_ms = 0; rule != nullptr; rule = find_rule(operation, path)) {
     int64_t left_ms = rule->delay_ms - waited_ms;
     if (left_ms <= 0) return rule->error;
     int64_t step_ms = left_ms < POLL_MS ? left_ms : POLL_MS;
@@ -94,13 +95,13 @@ static int on_path(enum operation operation, const char *name)
   if (!(rules->operations & operation)) return 0;
   if (name[0] == '/') return apply(operation, name);
   char directory[PATH_MAX], path[2 * PATH_MAX];
-  if (getcwd(directory, sizeof directory) == NULL) return 0;
+  if (getcwd(directory, sizeof directory) == nullptr) return 0;
   snprintf(path, sizeof path, "%s/%s", directory, strncmp(name, "./", 2) == 0 ? name + 2 : name);
   return apply(operation, path);
 }
 
 /* A temporary file counts as being in the working directory, as it is on a pod's volume. */
-static int on_temporary(void)
+static int on_temporary()
 {
   return on_path(CREATE, "tmp");
 }
@@ -115,8 +116,8 @@ static int on_open(const char *path, int flags)
 
 /* A function's body: fails if `fault` is an errno, and otherwise calls the next definition. */
 #define FORWARD(name, fault, ...)                     \
-  static __typeof__(name) *next;                      \
-  if (next == NULL) next = dlsym(RTLD_NEXT, #name);   \
+  static typeof(name) *next;                          \
+  if (!next) next = dlsym(RTLD_NEXT, #name);          \
   int error = fault;                                  \
   if (error == 0) return next(__VA_ARGS__);           \
   errno = error;                                      \
@@ -160,7 +161,7 @@ int fdatasync(int file)
 int open64(const char *path, int flags, ...)
 {
   va_list rest;
-  va_start(rest, flags);
+  va_start(rest);
   mode_t mode = (flags & O_CREAT) || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(rest, mode_t) : 0;
   va_end(rest);
   FORWARD(open64, on_open(path, flags), path, flags, mode);

@@ -5,10 +5,14 @@ import { Problem } from '../../common/errors/problem.ts';
 import { run } from '../../common/system/run.ts';
 import { reasonOf } from '../../common/terminal/reports.ts';
 
+const STANDARD = '-std=c23';
+
 /** Returns a missing prerequisite for preloading a library on this machine, if any. */
 export function missingForPreload(): string | undefined {
   if (process.platform !== 'linux') return 'Linux';
-  return spawnSync('cc', ['--version']).error ? 'a C compiler (cc) on PATH' : undefined;
+  return spawnSync('cc', [STANDARD, '-E', '-x', 'c', '/dev/null']).status === 0
+    ? undefined
+    : 'a C23 compiler (cc) on PATH, such as GCC 16';
 }
 
 /**
@@ -17,7 +21,7 @@ export function missingForPreload(): string | undefined {
  */
 export async function compileLibrary(source: string, library: string): Promise<void> {
   try {
-    await run(['cc', '-shared', '-fPIC', '-O2', '-o', library, source, '-ldl']);
+    await run(['cc', STANDARD, '-shared', '-fPIC', '-O2', '-o', library, source, '-ldl']);
   } catch (cause) {
     throw new Problem(
       `Compiling ${source} failed: ${reasonOf(cause)}\nInstall the C library's headers, for example with apt install libc6-dev.`,

@@ -1,5 +1,5 @@
-import { spawnSync } from 'node:child_process';
 import { Problem } from '../../common/errors/problem.ts';
+import { missingForPreload } from '../harness/preload.ts';
 import type { Stage } from '../scenario.ts';
 import { primaryOf, withSql } from '../stack/members.ts';
 import type { Latency } from './latency.ts';
@@ -17,9 +17,9 @@ export function checkPrerequisites(): void {
     throw new Problem(
       '--production requires Linux, because it preloads a library. Use a Linux machine, or omit --production.',
     );
-  if (spawnSync('cc', ['--version']).error)
+  if (missingForPreload() !== undefined)
     throw new Problem(
-      '--production requires a C compiler (cc) on PATH. Install one, for example with apt install gcc libc6-dev.',
+      '--production requires a C23 compiler (cc) on PATH. Install one, such as GCC 16.',
       { code: 'PROGRAM_MISSING' },
     );
 }

@@ -25,22 +25,22 @@ struct latency {
 
 static const struct latency none;
 static volatile const struct latency *latency = &none;
-static int is_mysqld;
+static bool is_mysqld;
 
-__attribute__((constructor)) static void begin(void)
+[[gnu::constructor]] static void begin()
 {
   is_mysqld = strcmp(program_invocation_short_name, "mysqld") == 0;
   const char *path = getenv("LATENCY_FILE");
-  int file = path == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+  int file = path == nullptr ? -1 : open(path, O_RDONLY | O_CLOEXEC);
   if (file < 0) return;
-  void *page = mmap(NULL, sizeof none, PROT_READ, MAP_SHARED, file, 0);
+  void *page = mmap(nullptr, sizeof none, PROT_READ, MAP_SHARED, file, 0);
   if (page != MAP_FAILED) latency = page;
   close(file);
 }
 
 static void delay(int64_t us)
 {
-  struct timespec left = {us / 1000000, us % 1000000 * 1000};
+  struct timespec left = {us / 1'000'000, us % 1'000'000 * 1000};
   while (us > 0 && clock_nanosleep(CLOCK_MONOTONIC, 0, &left, &left) == EINTR) continue;
 }
 
@@ -57,7 +57,8 @@ int fdatasync(int file)
 }
 
 /* Like a cloud disk, a member serves three reads at once: 3,000 a second if each takes 1 ms. */
-enum { PAGE_BYTES = 16384, PARALLEL_READS = 3 };
+constexpr int PAGE_BYTES = 16384;
+constexpr int PARALLEL_READS = 3;
 
 ssize_t pread64(int file, void *buffer, size_t length, int64_t offset)
 {
@@ -66,7 +67,7 @@ ssize_t pread64(int file, void *buffer, size_t length, int64_t offset)
   if (is_mysqld && length == PAGE_BYTES && read_us > 0) {
     struct timespec time;
     syscall(SYS_clock_gettime, CLOCK_MONOTONIC, &time);
-    int64_t now_us = time.tv_sec * 1000000 + time.tv_nsec / 1000, seen_us = free_at_us, start_us;
+    int64_t now_us = time.tv_sec * 1'000'000 + time.tv_nsec / 1000, seen_us = free_at_us, start_us;
     do start_us = seen_us > now_us ? seen_us : now_us;
     while (!atomic_compare_exchange_weak(&free_at_us, &seen_us, start_us + read_us / PARALLEL_READS));
     delay(start_us + read_us - now_us);
@@ -93,19 +94,19 @@ int connect(int socket, const struct sockaddr *address, socklen_t length)
 /* Count the delay from the data's arrival. A fixed delay per call would also limit bandwidth. */
 ssize_t recv(int socket, void *buffer, size_t length, int flags)
 {
-  if (!is_mysqld) return recvfrom(socket, buffer, length, flags, NULL, NULL);
-  _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct timespec))];
+  if (!is_mysqld) return recvfrom(socket, buffer, length, flags, nullptr, nullptr);
+  alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct timespec))];
   struct iovec data = {buffer, length};
   struct msghdr message = {.msg_iov = &data, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof control};
   ssize_t received = recvmsg(socket, &message, flags);
-  struct cmsghdr *header = received > 0 ? CMSG_FIRSTHDR(&message) : NULL;
-  if (header == NULL || header->cmsg_type != SCM_TIMESTAMPNS) return received;
+  struct cmsghdr *header = received > 0 ? CMSG_FIRSTHDR(&message) : nullptr;
+  if (header == nullptr || header->cmsg_type != SCM_TIMESTAMPNS) return received;
 
   struct timespec arrival, now;
   memcpy(&arrival, CMSG_DATA(header), sizeof arrival);
   /* Use the system call, because the clock drills override the C library's clock_gettime. */
   syscall(SYS_clock_gettime, CLOCK_REALTIME, &now);
-  int64_t age_us = (now.tv_sec - arrival.tv_sec) * 1000000 + (now.tv_nsec - arrival.tv_nsec) / 1000;
+  int64_t age_us = (now.tv_sec - arrival.tv_sec) * 1'000'000 + (now.tv_nsec - arrival.tv_nsec) / 1000;
   delay(latency->round_trip_us - (age_us > 0 ? age_us : 0));
   return received;
 }

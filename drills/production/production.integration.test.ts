@@ -94,5 +94,5 @@ test('--production is rejected together with --here, --keep or a benchmark that 
 test('--production reports a missing C compiler before starting any server', { skip }, async () => {
   const { code, stderr } = await runCli(['drill', '--production', 'no-fault'], { PATH: '/none' });
   assert.equal(code, 1);
-  assert.match(stderr, /^--production requires a C compiler \(cc\) on PATH\. Install one/);
+  assert.match(stderr, /^--production requires a C23 compiler \(cc\) on PATH\. Install one/);
 });

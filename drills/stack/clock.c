@@ -23,29 +23,28 @@ typedef int (*clock_fn)(clockid_t, struct timespec *);
 static wait_fn real_wait;
 static clock_fn real_clock;
 
-__attribute__((constructor)) static void begin(void)
+[[gnu::constructor]] static void begin()
 {
   real_clock = (clock_fn)dlsym(RTLD_NEXT, "clock_gettime");
   /* If glibc has two versions of this symbol, plain dlsym returns the one from before 2003. */
   real_wait = (wait_fn)dlvsym(RTLD_NEXT, "pthread_cond_timedwait", "GLIBC_2.3.2");
-  if (real_wait == NULL) real_wait = (wait_fn)dlsym(RTLD_NEXT, "pthread_cond_timedwait");
+  if (real_wait == nullptr) real_wait = (wait_fn)dlsym(RTLD_NEXT, "pthread_cond_timedwait");
   int file = open("clock-offset", O_RDONLY | O_CLOEXEC);
   if (file < 0) return;
-  void *page = mmap(NULL, sizeof(int64_t), PROT_READ, MAP_SHARED, file, 0);
+  void *page = mmap(nullptr, sizeof(int64_t), PROT_READ, MAP_SHARED, file, 0);
   if (page != MAP_FAILED) offset = page;
   close(file);
 }
 
 int clock_gettime(clockid_t clock, struct timespec *at)
 {
-  int result = real_clock == NULL ? (int)syscall(SYS_clock_gettime, clock, at) : real_clock(clock, at);
+  int result = real_clock == nullptr ? (int)syscall(SYS_clock_gettime, clock, at) : real_clock(clock, at);
   if (result == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)) at->tv_sec += *offset;
   return result;
 }
 
-int gettimeofday(struct timeval *restrict at, void *restrict zone)
+int gettimeofday(struct timeval *restrict at, void *restrict)
 {
-  (void)zone;
   struct timespec now;
   if (clock_gettime(CLOCK_REALTIME, &now) != 0) return -1;
   at->tv_sec = now.tv_sec;
@@ -57,7 +56,7 @@ time_t time(time_t *at)
 {
   struct timespec now;
   clock_gettime(CLOCK_REALTIME, &now);
-  if (at != NULL) *at = now.tv_sec;
+  if (at != nullptr) *at = now.tv_sec;
   return now.tv_sec;
 }
 
@@ -68,6 +67,6 @@ time_t time(time_t *at)
 int pthread_cond_timedwait(pthread_cond_t *restrict condition, pthread_mutex_t *restrict mutex, const struct timespec *restrict until)
 {
   struct timespec real = *until;
-  if (real.tv_sec > 1000000000) real.tv_sec -= *offset;
+  if (real.tv_sec > 1'000'000'000) real.tv_sec -= *offset;
   return real_wait(condition, mutex, &real);
 }
