@@ -20,7 +20,7 @@ jobs:
     runs-on: ubuntu-24.04
     # The drills mount file systems, and create namespaces and cgroups.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --volume /dev:/dev
     timeout-minutes: 300
     steps:
@@ -29,10 +29,21 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version: stable
+          go-version: '1.27'
           cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: '25'
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - uses: ./.github/actions/debian
-      - run: apt-get install -y --no-install-recommends default-jdk-headless maven python3-venv
+      - uses: ./.github/actions/gcc
+      # The builds of actions/setup-python need a newer C library than this container has.
+      - run: |
+          micromamba create -q -y -p "$RUNNER_TEMP/python" -c conda-forge python=3.15 pip
+          ln -s "$RUNNER_TEMP/python/bin/python3" /usr/local/bin/python3
       - env:
           ROWS: ${{ matrix.rows }}
         run: npm ci && npm run release-check -- --no-cluster "$ROWS"

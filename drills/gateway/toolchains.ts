@@ -11,20 +11,39 @@ import type { Stage } from '../scenario.ts';
 export type Toolchain = readonly [title: string, check: readonly string[]];
 
 export const PYTHON: Toolchain = [
-  'Python 3.10 or newer with pip (python3)',
-  ['python3', '-c', 'import pip, sys; assert sys.version_info >= (3, 10)'],
+  'Python 3.15 or newer with pip (python3)',
+  ['python3', '-c', 'import pip, sys; assert sys.version_info >= (3, 15)'],
 ];
 
-export const GO: Toolchain = ['Go (go)', ['go', 'version']];
-export const JDK: Toolchain = [
-  'a JDK, 17 or newer (javac)',
-  ['javac', '--release', '17', '-version'],
+/** Succeeds if the first version number that `command` prints is at least `minimum`. */
+export const versionCheck = (command: string, minimum: string): readonly string[] => [
+  'sh',
+  '-c',
+  `found=$(${command} | grep -Eo '[0-9]+(\\.[0-9]+)+' | head -n 1) && printf '%s\\n' ${minimum} "$found" | sort -CV`,
 ];
-export const MAVEN: Toolchain = ['Maven (mvn)', ['mvn', '--version']];
+
+export const GO: Toolchain = ['Go 1.27 or newer (go)', versionCheck('go version', '1.27')];
+export const JAVAC = ['javac', '--release', '25'];
+export const JDK: Toolchain = ['JDK 25 or newer (javac)', [...JAVAC, '-version']];
+export const MAVEN: Toolchain = [
+  'Maven 3.10 or newer (mvn)',
+  versionCheck('mvn --batch-mode --version', '3.10'),
+];
 
 /** The pinned drivers, which the compatibility tests use too. */
-export const PYMYSQL = ['PyMySQL==1.1.2', 'cryptography==46.0.7'];
-export const GO_DRIVER = 'github.com/go-sql-driver/mysql@v1.9.3';
+export const PYMYSQL = ['PyMySQL==1.2.4', 'cryptography==51.0.1'];
+export const GO_DRIVER = 'github.com/go-sql-driver/mysql@v1.11.0';
+export const CONNECTOR_J = 'com.mysql:mysql-connector-j:26.10.0';
+
+export const MAVEN_DEPENDENCY_PLUGIN = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0';
+/** Downloads the JAR file of Connector/J into the working directory. */
+export const COPY_CONNECTOR_J = [
+  'mvn',
+  '--batch-mode',
+  `${MAVEN_DEPENDENCY_PLUGIN}:copy`,
+  `-Dartifact=${CONNECTOR_J}`,
+  '-DoutputDirectory=.',
+];
 
 /** @returns the titles of the toolchains that are not installed */
 export async function missingToolchains(

@@ -43,7 +43,7 @@ spec:
             value: '80'
       containers:
         - name: wordpress
-          image: wordpress:6-apache
+          image: wordpress:7-apache
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:

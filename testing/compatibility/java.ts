@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import type { Launch } from '../../drills/gateway/child.ts';
-import { installed } from '../../drills/gateway/toolchains.ts';
+import { installed, JAVAC, MAVEN_DEPENDENCY_PLUGIN } from '../../drills/gateway/toolchains.ts';
 import { sourceOf } from './application.ts';
 import type { Context } from './row.ts';
 
-const MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+const MAVEN_COPY = `${MAVEN_DEPENDENCY_PLUGIN}:copy-dependencies`;
 
 /**
  * Compiles a Java test application, and returns the command that runs it.
@@ -24,7 +24,7 @@ export async function buildJava(
     commands: [
       ['cp', ...sources, '.'],
       ['mvn', '--batch-mode', MAVEN_COPY, '-DoutputDirectory=.'],
-      ['javac', '--release', '17', '-proc:none', '-cp', '*', 'App.java'],
+      [...JAVAC, '-cp', '*', 'App.java'],
     ],
     inputs: sources.map((path) => readFileSync(path, 'utf8')).join(''),
   });

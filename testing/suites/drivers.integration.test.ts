@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import {
+  COPY_CONNECTOR_J,
   GO,
+  GO_DRIVER,
   installed,
   JDK,
   MAVEN,
@@ -12,11 +14,9 @@ import {
 import { SHOP } from '../harness/gateway.ts';
 import { outcomeOf, Servers } from './servers.ts';
 
-const GO_DRIVER = 'github.com/go-sql-driver/mysql';
+const GO_PACKAGE = 'github.com/go-sql-driver/mysql';
 /** These tests are skipped because they connect to an address other than the server's. */
 const GO_SKIPPED = 'TestConnectorReturnsTimeout|TestUnixSocketAuthFail';
-const CONNECTOR_J = 'com.mysql:mysql-connector-j:9.4.0';
-const MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy';
 
 const EXPORT = `WITH RECURSIVE s (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM s WHERE n < 999)
   SELECT 1000 * a.n + b.n AS id, REPEAT('x', 1000) FROM s a, s b WHERE a.n < 200 ORDER BY id`;
@@ -43,8 +43,8 @@ test(
     const cwd = await install(
       t,
       ['go', 'mod', 'init', 'suite'],
-      ['go', 'get', `${GO_DRIVER}@v1.9.3`],
-      ['go', 'test', '-vet=off', '-c', '-o', 'suite', GO_DRIVER],
+      ['go', 'get', '-t', GO_DRIVER],
+      ['go', 'test', '-vet=off', '-c', '-o', 'suite', GO_PACKAGE],
     );
     const outputs = await servers.run(async (port) => {
       const env = {
@@ -80,13 +80,7 @@ test(
   'Connector/J, limited to a 96 MB Java heap, reads a 200 MB result through a server-side cursor',
   withJava,
   async (t) => {
-    const jars = await install(t, [
-      'mvn',
-      '--batch-mode',
-      MAVEN_COPY,
-      `-Dartifact=${CONNECTOR_J}`,
-      '-DoutputDirectory=.',
-    ]);
+    const jars = await install(t, COPY_CONNECTOR_J);
     const java = [
       'java',
       '-Xmx96m',

@@ -6,10 +6,13 @@ import { findMysql } from '../../../platform/local/programs/programs.ts';
 import type { Stage } from '../../scenario.ts';
 import { variablesOf, type Account } from '../database.ts';
 import {
+  CONNECTOR_J,
+  COPY_CONNECTOR_J,
   GO,
   GO_DRIVER,
   goProgram,
   installed,
+  JAVAC,
   JDK,
   MAVEN,
   PYMYSQL,
@@ -18,9 +21,6 @@ import {
   requireToolchains,
 } from '../toolchains.ts';
 import { asFields, asSql, type Driver } from './session.ts';
-
-const CONNECTOR_J = 'com.mysql:mysql-connector-j:9.4.0';
-const MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy';
 
 export const DRIVER_TOOLCHAINS = [PYTHON, GO, JDK, MAVEN];
 
@@ -59,10 +59,7 @@ export async function installDrivers(stage: Stage): Promise<readonly Driver[]> {
   const go = await goProgram(stage, source('client.go'), [GO_DRIVER]);
   const java = await installed(stage, {
     title: CONNECTOR_J,
-    commands: [
-      ['mvn', '--batch-mode', MAVEN_COPY, `-Dartifact=${CONNECTOR_J}`, '-DoutputDirectory=.'],
-      ['javac', '--release', '17', '-d', '.', source('Client.java')],
-    ],
+    commands: [COPY_CONNECTOR_J, [...JAVAC, '-d', '.', source('Client.java')]],
     inputs: readFileSync(source('Client.java'), 'utf8'),
   });
   return [

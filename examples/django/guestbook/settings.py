@@ -20,7 +20,6 @@ def required(name: str) -> str:
 DATABASES: dict[str, Any] = {
     "default": dj_database_url.parse(required("DATABASE_URL"), conn_max_age=600),
 }
-DEFAULT_AUTO_FIELD: str = "django.db.models.BigAutoField"
 
 SECRET_KEY: str = required("DJANGO_SECRET_KEY")
 ALLOWED_HOSTS: list[str] = ["localhost", "127.0.0.1"]

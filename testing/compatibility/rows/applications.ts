@@ -19,7 +19,7 @@ import { schemaOf } from '../schema.ts';
 import { ItemWorkload, type Concurrency } from '../workload.ts';
 
 const NPM_PACKAGES = ['typeorm@1.1.4', 'sequelize@6.37.8', 'knex@3.3.0', 'mysql2@3.27.0'];
-const GO_MODULES = ['gorm.io/gorm@v1.31.2', 'gorm.io/driver/mysql@v1.6.0', GO_DRIVER];
+const GO_MODULES = ['gorm.io/gorm@v1.31.2', 'gorm.io/driver/mysql@v1.6.1', GO_DRIVER];
 
 const PHP: Toolchain = [
   'PHP 8.2 or newer (apt install php-cli php-mysql)',
@@ -120,22 +120,18 @@ export const APPLICATIONS: readonly Row[] = [
     toolchains: [
       PYTHON,
       [
-        'a C compiler and MySQL headers (apt install gcc pkg-config python3-dev default-libmysqlclient-dev)',
+        'a C compiler and MySQL headers (apt install gcc pkg-config default-libmysqlclient-dev)',
         ['sh', '-c', 'cc --version && (pkg-config mysqlclient || pkg-config libmariadb)'],
       ],
     ],
-    install: python('manage.py', [
-      'Django==5.2.20',
-      'dj-database-url==3.0.1',
-      'mysqlclient==2.3.2',
-    ]),
+    install: python('manage.py', ['Django==6.1.4', 'dj-database-url==3.2.0', 'mysqlclient==2.3.2']),
   },
   {
     id: 'sqlalchemy',
     title: 'SQLAlchemy',
     driver: 'sqlalchemy',
     toolchains: [PYTHON],
-    install: python('alchemy.py', ['SQLAlchemy==2.1.10', 'alembic==1.20.1', ...PYMYSQL]),
+    install: python('alchemy.py', ['SQLAlchemy==2.1.11', 'alembic==1.21.0', ...PYMYSQL]),
   },
   {
     id: 'hibernate',

@@ -73,7 +73,7 @@ class Capture implements Workload {
   async #write(): Promise<void> {
     const pool = createPool({ uri: this.#database.account.url, allowPublicKeyRetrieval: true });
     while (this.#isWriting) {
-      // An insert can fail during a failover. GTID tags are off here, so the gateway cannot tell
+      // An insert can fail during a failover. If GTID tags are off, the gateway cannot tell
       // whether an interrupted commit succeeded, and closes the connection. Ignore the error,
       // because the table itself shows which rows were committed.
       await pool
@@ -107,17 +107,13 @@ const clientOf = (version: string, { argv, env }: Launch): Client => ({
   },
 });
 
-const SHARED = {
-  needs:
-    '[`mysql.binlogCompatibility` and a `cdc` account](../guides/your-own-application.md#change-data-capture)',
-  settings: { HOLDFAST_MYSQL_BINLOG_COMPATIBILITY: 'true' },
-};
+const GUIDE = '../guides/your-own-application.md#change-data-capture';
 
 export const CHANGE_DATA_CAPTURE: readonly Row[] = [
   {
-    ...SHARED,
     id: 'debezium',
     title: 'Debezium Engine',
+    needs: `[a \`cdc\` account](${GUIDE})`,
     toolchains: [JDK, MAVEN],
     install: async (context) => {
       const { argv } = await buildJava(context, 'Debezium', 'cdc', LOG_ONLY_ERRORS);
@@ -125,9 +121,10 @@ export const CHANGE_DATA_CAPTURE: readonly Row[] = [
     },
   },
   {
-    ...SHARED,
     id: 'python_replication',
     title: 'python-mysql-replication',
+    needs: `[\`mysql.binlogCompatibility\` and a \`cdc\` account](${GUIDE})`,
+    settings: { HOLDFAST_MYSQL_BINLOG_COMPATIBILITY: 'true' },
     toolchains: [PYTHON],
     install: async (context) => {
       const env = await pythonPackages(context, PACKAGES);

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"reflect"
+	"maps"
 	"strconv"
 
 	"github.com/anishathalye/porcupine"
@@ -29,13 +29,10 @@ var registerModel = porcupine.Model{
 // listsModel has all lists in one state, which makes linearizability the same as strict serializability.
 var listsModel = porcupine.Model{
 	Init:  func() any { return map[int]string{} },
-	Equal: reflect.DeepEqual,
+	Equal: func(a, b any) bool { return maps.Equal(a.(map[int]string), b.(map[int]string)) },
 	Step: func(state, input, _ any) (bool, any) {
 		op := input.(operation)
-		lists := map[int]string{}
-		for key, list := range state.(map[int]string) {
-			lists[key] = list
-		}
+		lists := maps.Clone(state.(map[int]string))
 		for _, step := range op.Steps {
 			if step.Append != 0 {
 				lists[step.Key] += listText(step.Append)

@@ -5,9 +5,9 @@ import org.apache.kafka.connect.data.Struct;
 
 /** Prints the token of each row of the snapshot and of the stream. It exits at the first error. */
 public class App {
-  public static void main(String[] args) {
+  void main(String[] args) {
     if (args.length > 0) {
-      System.out.println(io.debezium.connector.mysql.Module.version());
+      IO.println(io.debezium.connector.mysql.Module.version());
       return;
     }
     var settings = new Properties();
@@ -27,13 +27,13 @@ public class App {
     settings.put("connect.keep.alive", "false");
     DebeziumEngine.create(Connect.class)
         .using(settings)
-        .using((success, message, error) -> {
+        .using((_, message, _) -> {
           System.err.println(message);
           System.exit(1);
         })
         .notifying(event -> {
           var change = (Struct) event.value().value();
-          System.out.println(change.getStruct("after").getString("token"));
+          IO.println(change.getStruct("after").getString("token"));
         })
         .build()
         .run();

@@ -4,7 +4,8 @@
   <artifactId>cdc</artifactId>
   <version>1</version>
   <properties>
-    <debezium>3.4.1.Final</debezium>
+    <debezium>3.8.0.Final</debezium>
+    <slf4j>2.0.20</slf4j>
   </properties>
   <repositories>
     <!-- Debezium declares this repository. Everything that is needed is in Maven Central. -->
@@ -20,16 +21,29 @@
       <groupId>io.debezium</groupId>
       <artifactId>debezium-embedded</artifactId>
       <version>${debezium}</version>
+      <exclusions>
+        <!-- Kafka's example connectors, which the engine does not use. -->
+        <exclusion>
+          <groupId>org.apache.kafka</groupId>
+          <artifactId>connect-file</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-mysql</artifactId>
       <version>${debezium}</version>
     </dependency>
+    <!-- Debezium brings version 1 of this API, which does not load a provider of version 2. -->
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>${slf4j}</version>
+    </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
+      <version>${slf4j}</version>
     </dependency>
   </dependencies>
 </project>

@@ -5,7 +5,6 @@ import jakarta.persistence.GenerationType;
 import jakarta.persistence.Id;
 import jakarta.persistence.Table;
 import java.time.Instant;
-import java.util.Scanner;
 import java.util.concurrent.locks.LockSupport;
 import org.flywaydb.core.Flyway;
 import org.hibernate.Session;
@@ -48,7 +47,7 @@ public class App {
     if (verb.equals("update")) return update(session, Long.parseLong(argument));
     var item = create(session, argument);
     if (verb.equals("create")) return item;
-    System.out.println(worker + "\topen");
+    IO.println(worker + "\topen");
     LockSupport.parkNanos(Long.parseLong(System.getenv("HOLD_MS")) * 1_000_000);
     return update(session, item.id);
   }
@@ -56,9 +55,9 @@ public class App {
   static void respond(SessionFactory factory, String worker, String verb, String argument) {
     try {
       var item = factory.fromTransaction(session -> handle(session, worker, verb, argument));
-      System.out.println(worker + "\tok\t" + item.id + "\t" + item.value);
+      IO.println(worker + "\tok\t" + item.id + "\t" + item.value);
     } catch (RuntimeException error) {
-      System.out.println(worker + "\terror\t" + error.toString().replaceAll("\\s+", " "));
+      IO.println(worker + "\terror\t" + error.toString().replaceAll("\\s+", " "));
     }
   }
 
@@ -68,7 +67,7 @@ public class App {
     return path.replaceAll(".*-(\\d+(\\.\\d+)+).*\\.jar", "$1");
   }
 
-  public static void main(String[] args) {
+  void main(String[] args) {
     if (args[0].equals("version")) {
       System.out.printf(
           "%s, HikariCP %s, Flyway %s, Connector/J %s",
@@ -86,8 +85,8 @@ public class App {
       var configuration = new Configuration().addAnnotatedClass(Item.class);
       configuration.getProperties().put(JdbcSettings.JAKARTA_NON_JTA_DATASOURCE, pool);
       var factory = configuration.buildSessionFactory();
-      for (var input = new Scanner(System.in); input.hasNextLine(); ) {
-        var fields = input.nextLine().split("\t");
+      for (var line = IO.readln(); line != null; line = IO.readln()) {
+        var fields = line.split("\t");
         new Thread(() -> respond(factory, fields[0], fields[1], fields[2])).start();
       }
     }

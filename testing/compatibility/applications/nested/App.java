@@ -44,7 +44,7 @@ public class App {
     public void transaction(Consumer<Framework> body) {
       var template = new TransactionTemplate(new DataSourceTransactionManager(source));
       template.setPropagationBehavior(TransactionDefinition.PROPAGATION_NESTED);
-      template.executeWithoutResult(status -> body.accept(this));
+      template.executeWithoutResult(_ -> body.accept(this));
     }
   }
 
@@ -91,7 +91,7 @@ public class App {
           append(inner, 4);
           throw new Declined();
         });
-      } catch (Declined expected) {
+      } catch (Declined _) {
         append(outer, 5);
       }
       outer.transaction(inner -> append(inner, 6));
@@ -139,7 +139,7 @@ public class App {
     public void destroy() {}
   }
 
-  public static void main(String[] arguments) throws Exception {
+  void main(String[] arguments) throws Exception {
     var properties = new Properties();
     properties.setProperty("queryInterceptors", Pause.class.getName());
     var workers = new ArrayList<Worker>();
@@ -155,12 +155,12 @@ public class App {
       worker.start();
       worker.paused.join();
     }
-    System.out.println("paused");
-    System.in.read();
+    IO.println("paused");
+    IO.readln();
     RESUMED.complete(null);
     for (Worker worker : workers) {
       worker.join();
-      System.out.println(worker.outcome + "\t" + String.join("\t", worker.statements));
+      IO.println(worker.outcome + "\t" + String.join("\t", worker.statements));
     }
   }
 }

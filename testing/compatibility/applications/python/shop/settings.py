@@ -3,5 +3,4 @@ from typing import Any
 import dj_database_url
 
 DATABASES: dict[str, Any] = {"default": dj_database_url.config()}
-DEFAULT_AUTO_FIELD: str = "django.db.models.BigAutoField"
 INSTALLED_APPS: list[str] = ["django.contrib.auth", "django.contrib.contenttypes", "shop"]
