@@ -46,6 +46,8 @@ async function start(t: TestContext, { settings = [], shard = 0, env = {} }: Set
   await stack.start(...set('databaseOnly=true', `mysql.shards=${shard + 1}`, ...settings));
   const members = shard === 0 ? stack : stack.shard(shard);
   for (const sql of SCHEMA) await members.query(sql);
+  // Otherwise the operator may compare the new tables later, and be listed as waiting for a lock.
+  await stack.output('verify');
   const { port, readPort } = (await stack.status()).gateway ?? assert.fail('No gateway');
   const connect = (options: ConnectionOptions = {}) => stack.logIn({ ...SHOP, port, ...options });
   return {
@@ -308,7 +310,7 @@ async function predictsFailover(bed: Bed, t: TestContext, idle: number, hasTags 
   const text = await timed('holdfast sessions', () => stack.output('sessions'));
   const json = await timed('holdfast sessions --json', () => stack.output('sessions', '--json'));
   const view = JSON.parse(json) as SessionsView;
-  assert.equal(view.sessions.length, connections.length + 2);
+  assert.equal(view.sessions.length, connections.length + 2, text);
   assert.ok(text.split('\n').length < 100, text);
   const forecasts = connections.map((one) => find(view, one).failover);
   for (const [index, { outcome, reason } = {}] of forecasts

@@ -155,6 +155,8 @@ test('a frozen primary is replaced, and demoted when it thaws', LIMIT, async () 
   await loads[0]?.more();
   // Stop the load so that no commit hangs. The previous tests cover hung commits.
   await loads[0]?.stop();
+  // A comparison that began under load commits too. Later ones find the primary idle, and do not.
+  await within(60_000, 'the comparisons to end', () => operator.context.comparisons.size === 0);
   const old = primary();
   await old.freeze();
   loads.push(startLoad(cluster));
