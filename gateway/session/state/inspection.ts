@@ -96,12 +96,12 @@ async function readInventory(backend: Backend, report: Report, role: string): Pr
     return holding('state that the Performance Schema does not show');
   if (report.hasTemporaryTables !== 0) return holding(TEMPORARY_TABLE);
   if (report.hasLocks !== 0) return holding('a named lock or a lock on the instance');
-  if (!PLAIN_ROLE.test(role)) return holding('a role whose name is not ASCII');
+  if (!PLAIN_ROLE.test(role)) return holding('a role whose name is not printable ASCII');
   const own = report.variables.filter(([name]) => !name.startsWith(RESERVED));
   if (own.length > MAX_VARIABLES) return holding(`over ${MAX_VARIABLES} user variables`);
   const names = own.map(([name]) => name);
   if (!names.every((name) => PLAIN_NAME.test(name)))
-    return holding('a user variable whose name is not ASCII');
+    return holding('a user variable whose name is not printable ASCII, or has a backtick');
   if (own.reduce((sum, [, bytes]) => sum + bytes, 0) > MAX_BYTES)
     return holding(`over ${MAX_BYTES / 1024} KiB in user variables`, true);
   if (names.length === 0) return { ...EMPTY_INVENTORY, role };
