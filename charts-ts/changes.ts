@@ -116,7 +116,7 @@ export function forbiddenChanges(
       .filter((key) => key !== 'storage.size' || mebibytes(oldSize) !== mebibytes(newSize))
       .map(
         (key) =>
-          `${name}.${key}: this StatefulSet field is immutable, and cannot change from "${were[key]}" to "${are[key]}"`,
+          `${name === WORKLOADS.reader ? 'readers' : name}.${key}: this StatefulSet field is immutable, and cannot change from "${were[key]}" to "${are[key]}"`,
       );
   });
 }

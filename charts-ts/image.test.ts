@@ -8,7 +8,7 @@ import type { V1Deployment } from '@kubernetes/client-node';
 import { DEFAULTS } from '../common/config/settings.ts';
 import { PROGRAMS } from '../common/deployment/programs.ts';
 import { ROOT } from '../common/paths.ts';
-import { toolContainers } from './components/backup.ts';
+import { copyingNode } from './components/in-mysql-image.ts';
 import { manifestsOf } from './synth.ts';
 
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
@@ -58,8 +58,8 @@ const ENTRIES = [
 ];
 
 test("the backup pod's init container copies every source directory that the backup programs import", () => {
-  const copied = toolContainers(DEFAULTS)[0]?.command?.join(' ').split(' ') ?? [];
-  const programs = ['backup', 'backup-command', 'restore-volume', 'export-backup'];
+  const copied = copyingNode(DEFAULTS).command?.join(' ').split(' ') ?? [];
+  const programs = ['backup', 'backup-command', 'restore-volume', 'export-backup', 'reader'];
   const entries = ['run.ts', ...programs.map((name) => PROGRAMS[name])];
   const files = entries.flatMap((entry) => [...loadedBy(entry).files]);
   const directories = new Set(files.map((file) => file.split('/')[0] ?? ''));

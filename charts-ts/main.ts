@@ -17,7 +17,7 @@ import { loadSettings, type Sources } from '../common/config/load.ts';
 import { exposureWarnings } from '../common/config/sections/api.ts';
 import { gatewayWarnings } from '../common/config/sections/gateway.ts';
 import { printWarnings } from '../common/config/warnings.ts';
-import { APP, LABELS, WORKLOADS } from '../common/deployment/kubernetes.ts';
+import { APP, LABELS, labelSelector, WORKLOADS } from '../common/deployment/kubernetes.ts';
 import { virtualIpNamespace } from '../common/deployment/virtual-ip-pods.ts';
 import { diskProblem } from '../common/errors/problem.ts';
 import { EXIT, pathFrom, print } from '../common/terminal/command.ts';
@@ -69,7 +69,10 @@ export async function synth(options: SynthOptions): Promise<number> {
   if (all.databaseOnly && previous.some(isForApi)) print(apiRemovalHint(all.namespace));
   const hasVirtualIp = all.edge.virtualIp.enabled && !all.databaseOnly;
   if (!hasVirtualIp && previous.some(isKind('DaemonSet'))) print(removalHint(all.namespace));
-  if (!all.backup.enabled && previous.some(isBackup)) print(backupHint(all.namespace));
+  if (!all.backup.enabled && previous.some(isSet(WORKLOADS.backup)))
+    print(backupHint(all.namespace));
+  if (all.readers.replicas === 0 && previous.some(isSet(WORKLOADS.reader)))
+    print(readersHint(all.namespace));
   if (!all.create.namespace && previous.some(isKind('Namespace')))
     print(namespaceWarning(all.namespace));
   if (!all.create.networkPolicies && previous.some(isKind('NetworkPolicy')))
@@ -82,8 +85,14 @@ const isKind =
   (manifest: unknown): boolean =>
     (manifest as { readonly kind?: string } | null)?.kind === kind;
 
-const isBackup = (manifest: unknown): boolean =>
-  isKind('StatefulSet')(manifest) && (manifest as Manifest).metadata?.name === WORKLOADS.backup;
+const isSet =
+  (name: string) =>
+  (manifest: unknown): boolean =>
+    isKind('StatefulSet')(manifest) && (manifest as Manifest).metadata?.name === name;
+
+const readersHint = (namespace: string): string =>
+  'The readers are no longer in the manifests, and kubectl apply does not remove them. Run: ' +
+  `kubectl -n ${namespace} delete statefulset,service,pdb,networkpolicy,pvc -l ${labelSelector(WORKLOADS.reader)}`;
 
 const backupHint = (namespace: string): string =>
   'The backup pod is no longer in the manifests, and kubectl apply does not remove it. Run this, ' +

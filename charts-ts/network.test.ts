@@ -3,7 +3,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { settingsFrom } from '../common/config/settings.ts';
-import { BACKUP_CONNECTIONS, CONNECTIONS, connectionsFor, policiesFor } from './network.ts';
+import {
+  BACKUP_CONNECTIONS,
+  CONNECTIONS,
+  connectionsFor,
+  policiesFor,
+  READER_CONNECTIONS,
+} from './network.ts';
 
 const pods = (component: string): object => ({
   matchLabels: { 'app.kubernetes.io/name': 'holdfast', 'app.kubernetes.io/component': component },
@@ -64,7 +70,7 @@ test('egress to the backup repository is allowed only on the port in its URL', (
 test('docs/internals/pods.md lists exactly the allowed connections', () => {
   const text = readFileSync(join(import.meta.dirname, '../docs/internals/pods.md'), 'utf8');
   const shown = text.split('\n').filter((row) => /^\| \S+ \| \S+ \| \d+ \|/.test(row));
-  const rows = [...CONNECTIONS, ...BACKUP_CONNECTIONS]
+  const rows = [...CONNECTIONS, ...BACKUP_CONNECTIONS, ...READER_CONNECTIONS]
     .filter(({ to }) => to !== 'name-server')
     .map(({ from, to, port, why }) => `| ${from} | ${to} | ${port} | ${why} |`);
   assert.deepEqual(shown, rows);

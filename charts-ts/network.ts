@@ -36,7 +36,7 @@ export interface Connection {
   readonly why: string;
 }
 
-const ALL = Object.values(WORKLOADS).filter((name) => name !== 'backup');
+const ALL = Object.values(WORKLOADS).filter((name) => name !== 'backup' && name !== 'reader');
 
 /**
  * A workload's connections to DNS. NetworkPolicies match the port of the DNS pods instead of their
@@ -133,6 +133,15 @@ export const BACKUP_CONNECTIONS: readonly Connection[] = [
   { from: 'node', to: 'backup', port: PORTS.backup, why: 'probe' },
 ];
 
+/** The additional connections that are allowed while there are readers. */
+export const READER_CONNECTIONS: readonly Connection[] = [
+  { from: 'reader', to: 'mysql', port: PORTS.mysql, why: 'CLONE, and comparing GTID sets' },
+  { from: 'reader', to: 'gateway', port: PORTS.gateway, why: 'replication' },
+  { from: 'application', to: 'reader', port: PORTS.reader, why: 'reports' },
+  { from: 'metrics-client', to: 'reader', port: PORTS.readerStatus, why: 'metrics' },
+  { from: 'node', to: 'reader', port: PORTS.readerStatus, why: 'probe' },
+];
+
 const HTTPS_CONNECTION: Connection = {
   from: 'anyone',
   to: 'edge',
@@ -188,6 +197,7 @@ export const connectionsFor = ({
   restore,
   edge,
   gateway,
+  readers,
   cluster,
   databaseOnly,
 }: Settings): readonly Connection[] => [
@@ -211,6 +221,7 @@ export const connectionsFor = ({
   ...(backup.enabled
     ? [...names('backup'), ...BACKUP_CONNECTIONS, ...toRepository('backup', backup)]
     : []),
+  ...(readers.replicas > 0 ? [...names('reader'), ...READER_CONNECTIONS] : []),
   ...toRepository('mysql', restore),
 ];
 

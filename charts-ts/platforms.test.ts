@@ -11,6 +11,7 @@ import { manifestsOf } from './synth.ts';
 /** Settings that enable every optional component. */
 const EVERYTHING = {
   databases: ['shop'],
+  readers: { replicas: 1 },
   backup: { repository: 's3:store/backups' },
   restore: { repository: 'azure:backups:/' },
   edge: { tls: { secret: 'https' }, virtualIp: { enabled: true, address: '192.0.2.1' } },
@@ -55,7 +56,7 @@ test('all pods get the node selector, the tolerations and the pull secrets', () 
       },
     },
   });
-  assert.equal(pods.size, 10);
+  assert.equal(pods.size, 11);
   for (const [name, { imagePullSecrets, nodeSelector, tolerations = [] }] of pods) {
     const isMember = name === 'mysql';
     assert.deepEqual(imagePullSecrets, [{ name: 'first' }, { name: 'second' }], name);
@@ -74,17 +75,22 @@ test('all pods get the node selector, the tolerations and the pull secrets', () 
   }
 });
 
-test("the members and the backup pod share a CPU architecture, by affinity or by the members' selector", () => {
+test("the members, the backup pod and the readers share a CPU architecture, by affinity or by the members' selector", () => {
   const placed = (settings: object) =>
     [...podsOf(settings)].flatMap(([name, { affinity, nodeSelector }]) => {
       const [term] = affinity?.podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
       const rule = term?.topologyKey ?? nodeSelector?.['kubernetes.io/arch'];
       return rule === undefined ? [] : [`${name} ${rule}`];
     });
-  assert.deepEqual(placed({}), ['mysql kubernetes.io/arch', 'backup kubernetes.io/arch']);
+  assert.deepEqual(placed({}), [
+    'mysql kubernetes.io/arch',
+    'backup kubernetes.io/arch',
+    'reader kubernetes.io/arch',
+  ]);
   assert.deepEqual(placed({ 'scheduling.mysql.nodeSelector': 'kubernetes.io/arch=arm64' }), [
     'mysql arm64',
     'backup arm64',
+    'reader arm64',
   ]);
 });
 
@@ -150,12 +156,12 @@ test('the NetworkPolicies allow the common API server and DNS ports, and allow c
 });
 
 test('the MySQL pods run as restore.serviceAccount only while restore.repository is set', () => {
-  const restore = { serviceAccount: 'reader' };
-  assert.equal(podsOf({ restore }).get('mysql')?.serviceAccountName, 'reader');
+  const restore = { serviceAccount: 'restorer' };
+  assert.equal(podsOf({ restore }).get('mysql')?.serviceAccountName, 'restorer');
   assert.match(JSON.stringify(objectsOf({ restore })), /"azure.workload.identity\/use":"true"/);
   assert.doesNotMatch(
     JSON.stringify(objectsOf({ restore: { ...restore, repository: '' } })),
-    /"reader"/,
+    /"restorer"/,
   );
 });
 

@@ -11,6 +11,7 @@ const EVERYTHING = {
   'edge.virtualIp.enabled': true,
   'edge.virtualIp.address': '192.0.2.10',
   'mysql.shards': 2,
+  'readers.replicas': 1,
 };
 
 const containersOf = (values: object): readonly V1Container[] =>

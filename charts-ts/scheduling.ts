@@ -42,7 +42,8 @@ const isOnEdgeNodes = ({ edge }: Settings, workload: Workload): boolean =>
 function requiredTopology(settings: Settings, workload: Workload): string | undefined {
   // Redis has no mandatory spread: after scaling, leftover volumes can pin two of its pods to one
   // node, and one of them would stay Pending.
-  if (workload === 'redis') return undefined;
+  // Readers may outnumber their nodes, and have such volumes too.
+  if (workload === 'redis' || workload === 'reader') return undefined;
   // A mandatory zone spread excludes all nodes without a zone label, so it cannot be the default.
   const needsZones = settings.scheduling.zones === 'required' && !isOnEdgeNodes(settings, workload);
   return needsZones ? ZONE_LABEL : NODE;
@@ -105,7 +106,7 @@ export const ON_EDGE_NODES: V1Affinity = {
  */
 function oneArchitecture(settings: Settings, workload: Workload): Pick<V1Affinity, 'podAffinity'> {
   const isSelected = nodesFor(settings, workload).nodeSelector?.[ARCHITECTURE_LABEL] !== undefined;
-  if (isSelected || (workload !== 'mysql' && workload !== 'backup')) return {};
+  if (isSelected || !['mysql', 'backup', 'reader'].includes(workload)) return {};
   const labelSelector = { matchLabels: selectorOf('mysql') };
   const term = { topologyKey: ARCHITECTURE_LABEL, labelSelector };
   return { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
@@ -122,7 +123,7 @@ function affinityOf(settings: Settings, workload: Workload): Omit<V1Affinity, 'p
   if (isOnEdgeNodes(settings, workload)) return ON_EDGE_NODES;
   if (DEPLOYMENTS.includes(workload) || SINGLE.includes(workload)) return {};
   const preferredDuringSchedulingIgnoredDuringExecution = [
-    ...(workload === 'gateway' ? AWAY_FROM_MEMBERS : []),
+    ...(workload === 'gateway' || workload === 'reader' ? AWAY_FROM_MEMBERS : []),
     ...(workload === 'redis' ? [awayFrom(selectorOf(workload), NODE)] : []),
     awayFrom(selectorOf(workload), ZONE_LABEL),
   ];
@@ -151,13 +152,15 @@ export const priorityOf = (settings: Settings, workload: Workload): string =>
  * the node of its volume.
  */
 function furtherRules(
-  { scheduling: { mysql } }: Settings,
+  { scheduling: { mysql, readers } }: Settings,
   workload: Workload,
 ): Settings['scheduling']['mysql'] {
   if (workload === 'mysql') return mysql;
-  if (workload !== 'backup') return { nodeSelector: {}, tolerations: [] };
   const shared = Object.entries(mysql.nodeSelector).filter(([key]) => key === ARCHITECTURE_LABEL);
-  return { nodeSelector: Object.fromEntries(shared), tolerations: mysql.tolerations };
+  const nodeSelector = Object.fromEntries(shared);
+  if (workload === 'backup') return { nodeSelector, tolerations: mysql.tolerations };
+  if (workload !== 'reader') return { nodeSelector: {}, tolerations: [] };
+  return { ...readers, nodeSelector: { ...nodeSelector, ...readers.nodeSelector } };
 }
 
 /**

@@ -26,6 +26,7 @@ export function shardSettings(settings: Settings, shard: number): Settings {
     accounts: [],
     mysql: { ...mysql, shards: 1 },
     gateway: { ...gateway, replicas: 0 },
+    readers: { ...settings.readers, replicas: 0 },
     monitoring: { ...monitoring, grafanaDashboard: false },
     backup: { ...backup, repository: own(backup.repository) },
     restore: {

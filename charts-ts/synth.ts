@@ -12,6 +12,7 @@ import { maintenance, maintenanceRules } from './components/maintenance.ts';
 import { monitoring } from './components/monitoring.ts';
 import { mysql, mysqlFiles } from './components/mysql.ts';
 import { operator, OPERATOR_RULES } from './components/operator.ts';
+import { reader } from './components/reader.ts';
 import { redis, redisFiles } from './components/redis.ts';
 import { secretCopies } from './components/secret-copies.ts';
 import { shardAccess } from './components/shard-access.ts';
@@ -84,6 +85,7 @@ const filesOf = (
     ...backup(settings),
   ],
   '55-gateway': shard > 0 ? [] : gateway(settings),
+  '57-reader': reader(settings),
   '60-redis': redis(settings),
   '70-web': web(settings),
   '80-edge': edge(settings),

@@ -18,6 +18,7 @@ const LAYERS = [
   'data/import',
   'data/migrate',
   'data/table-restore',
+  'data/reader',
   'platform/maintenance',
   'charts-ts',
   'platform',

@@ -42,6 +42,12 @@ export const USERS = {
  */
 export const FOLLOWER_USER = 'holdfast_follower';
 
+/**
+ * The account with which readers stream the binary log from the gateway. It is created like a
+ * declared account with the role `cdc`, and has no access to any table.
+ */
+export const READER_USER = 'holdfast_reader';
+
 /** The role with the privileges that bypass replication. root activates it with `SET ROLE ALL`. */
 export const UNSAFE_ROLE = 'holdfast_unsafe';
 

@@ -32,7 +32,6 @@ import {
   PASSWORDS_MOUNT,
   caVariable,
   claim,
-  containerBasics,
   healthProbes,
   httpProbe,
   listening,
@@ -44,27 +43,7 @@ import {
   variable,
 } from '../pods.ts';
 import { SETTINGS_CONFIG_MAP } from '../recorded-settings.ts';
-
-/*
- * Backups need MySQL, restic and Node in one container, and no image has all three. To avoid
- * building such an image, init containers copy Node, holdfast's code and restic to a shared volume.
- * A container with the MySQL image then runs the programs from that volume.
- */
-
-/** The UID of the mysql user in the MySQL image. */
-const USER = 999;
-/**
- * The directory to which the init containers copy the backup programs. The path matches the
- * location of the code in the holdfast image.
- */
-const TOOLS = '/holdfast';
-const TOOLS_MOUNT: V1VolumeMount = { name: 'tools', mountPath: TOOLS };
-const TMP_MOUNT: V1VolumeMount = { name: 'tmp', mountPath: '/tmp' };
-/**
- * Resources of the init containers that copy the programs. They need this much memory because dirty
- * pages of copied files count against the limit, and the Node binary alone is 120 MB.
- */
-const FOR_COPYING = { cpu: '10m', memory: '512Mi' };
+import { copying, copyingNode, inMysqlImage, MYSQL_USER, TOOLS } from './in-mysql-image.ts';
 
 const CREDENTIALS: V1Volume = {
   name: 'backup-credentials',
@@ -135,43 +114,27 @@ export function identityOf({ repository, serviceAccount }: Settings['backup' | '
   };
 }
 
-/** Node.js, and the one library that it needs and MySQL's image may lack. */
-const NODE_FILES = '/usr/local/bin/node /usr/lib/*-linux-gnu/libatomic.so.1';
-
 /** The init containers that copy Node, our code and restic to the tools volume. */
-export function toolContainers(settings: Settings): V1Container[] {
-  const copying = (name: string, image: 'holdfast' | 'restic', files: string): V1Container => ({
-    ...containerBasics(settings, image, FOR_COPYING),
-    name,
-    command: ['sh', '-c', `cp -RL ${files} /tools`],
-    volumeMounts: [{ name: 'tools', mountPath: '/tools' }],
-  });
-  return [
-    // Relative paths start at the image's working directory, which contains our code.
-    copying('copy-node', 'holdfast', `${NODE_FILES} package.json run.ts node_modules common data`),
-    copying('copy-restic', 'restic', '/usr/bin/restic /etc/ssl/certs/ca-certificates.crt'),
-  ];
-}
+const toolContainers = (settings: Settings): V1Container[] => [
+  copyingNode(settings),
+  copying(settings, 'restic', '/usr/bin/restic /etc/ssl/certs/ca-certificates.crt'),
+];
 
-/** A container of MySQL's image that runs one of our programs. */
+/** A container of MySQL's image that runs one of the backup programs. */
 const toolUser = (
   settings: Settings,
   resources: Settings['backup']['resources'],
   { env = [], volumeMounts = [], ...rest }: V1Container,
-): V1Container => ({
-  ...containerBasics(settings, 'mysql', resources),
-  ...rest,
-  workingDir: TOOLS,
-  env: [
-    // PATH includes MySQL Shell's directory, because that is where the MySQL image has mysqlbinlog.
-    variable('PATH', `${TOOLS}:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec/mysqlsh`),
-    variable('LD_LIBRARY_PATH', TOOLS),
-    variable('SSL_CERT_FILE', `${TOOLS}/ca-certificates.crt`),
-    variable('BACKUP_SETTINGS_FILE', `${SETTINGS_MOUNT.mountPath}/settings`),
-    ...env,
-  ],
-  volumeMounts: [TOOLS_MOUNT, TMP_MOUNT, SETTINGS_MOUNT, ...volumeMounts],
-});
+): V1Container =>
+  inMysqlImage(settings, resources, {
+    ...rest,
+    env: [
+      variable('SSL_CERT_FILE', `${TOOLS}/ca-certificates.crt`),
+      variable('BACKUP_SETTINGS_FILE', `${SETTINGS_MOUNT.mountPath}/settings`),
+      ...env,
+    ],
+    volumeMounts: [SETTINGS_MOUNT, ...volumeMounts],
+  });
 
 const environmentOf = (settings: Settings): V1EnvVar[] => [
   variable('BACKUP_PORT', PORTS.backup),
@@ -199,7 +162,7 @@ function podOf(settings: Settings): V1PodSpec {
   });
   const credentials = isBuiltIn ? [] : [CREDENTIALS];
   return {
-    ...podBasics(settings, 'backup', USER),
+    ...podBasics(settings, 'backup', MYSQL_USER),
     ...identityOf(settings.backup).spec,
     // Leaves time to upload the last binary log events before the process exits.
     terminationGracePeriodSeconds: 30,

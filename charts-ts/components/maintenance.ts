@@ -1,6 +1,7 @@
 import type { V1Deployment, V1EnvVar, V1PodSpec, V1PolicyRule } from '@kubernetes/client-node';
 import { amountOf } from '../../common/config/quantity.ts';
 import { backupMode } from '../../common/config/sections/backup.ts';
+import { declaredAccounts } from '../../common/config/sections/readers.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import {
   BACKUP_SECRET,
@@ -61,9 +62,9 @@ export const shardRules = (settings: Settings): V1PolicyRule[] => [
   rule('apps', 'statefulsets', ['get', 'watch', 'patch'], [WORKLOADS.mysql, WORKLOADS.backup]),
 ];
 
-const declaredSecrets = ({ databases, accounts }: Settings): string[] => [
-  ...databases.map(({ name }) => secretNameOf(name)),
-  ...accounts.map(({ name }) => secretNameOf(accountKey(name))),
+const declaredSecrets = (settings: Settings): string[] => [
+  ...settings.databases.map(({ name }) => secretNameOf(name)),
+  ...declaredAccounts(settings).map(({ name }) => secretNameOf(accountKey(name))),
 ];
 
 const passwordSecrets = ({ databases, accounts }: Settings): string[] => [
@@ -98,11 +99,11 @@ export const maintenanceRules = (settings: Settings): V1PolicyRule[] => [
  * passwords from the Secrets, so it needs no restart during a password rotation.
  */
 function environmentOf(settings: Settings): V1EnvVar[] {
-  const { databases, accounts, gateway, mysql, databaseOnly } = settings;
+  const { databases, gateway, mysql, databaseOnly } = settings;
   return [
     podVariable('POD_NAMESPACE', 'metadata.namespace'),
     domainVariable(settings),
-    variable('DATABASES', JSON.stringify([...databases, ...accounts])),
+    variable('DATABASES', JSON.stringify([...databases, ...declaredAccounts(settings)])),
     variable('HAS_GATEWAY', gateway.replicas > 0 ? 'yes' : 'no'),
     variable('HAS_API', databaseOnly ? 'no' : 'yes'),
     variable('HAS_BACKUPS', backupMode(settings) === 'configured' ? 'yes' : 'no'),

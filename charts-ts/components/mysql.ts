@@ -61,6 +61,7 @@ import {
   variable,
 } from '../pods.ts';
 import { identityOf, restoring } from './backup.ts';
+import { MYSQL_USER } from './in-mysql-image.ts';
 import {
   READINESS_MOUNT,
   READINESS_PROBE,
@@ -68,9 +69,6 @@ import {
   READINESS_VOLUME,
 } from './mysql-readiness.ts';
 import { SYNC_PROXY_VOLUME, syncProxyAlias, syncProxyContainer } from './sync-proxy.ts';
-
-/** The UID of the mysql user in the MySQL image. The Dockerfile has a compile cache for it. */
-const USER = 999;
 
 const DEFAULT_ZONE_VARIABLE = 'MYSQL_DEFAULT_ZONE_SQL';
 
@@ -242,7 +240,7 @@ const DATA_MOUNT: V1VolumeMount = { name: 'data', mountPath: '/var/lib/mysql' };
 function podOf(settings: Settings, ofFirstShard?: Settings['restore']): V1PodSpec {
   const { initContainers, volumes } = restoring(settings, DATA_MOUNT, ofFirstShard);
   return {
-    ...podBasics(settings, 'mysql', USER),
+    ...podBasics(settings, 'mysql', MYSQL_USER),
     ...identityOf(settings.restore).spec,
     // Covers 20 s for a switchover, 2 s to close client connections, and a margin.
     terminationGracePeriodSeconds: settings.mysql.shutdownSeconds + 30,

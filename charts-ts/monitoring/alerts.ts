@@ -276,6 +276,19 @@ function backupAlerts({ settings, namespace, minutes }: Scope): readonly Alert[]
   ];
 }
 
+function readerAlert({ settings, namespace, minutes }: Scope): Alert {
+  const metric = (name: string): string => `holdfast_reader_${name}${selector(namespace)}`;
+  const isCurrent = `${metric('lag_seconds')} <= ${settings.readers.delaySeconds + minutes(15)}`;
+  return {
+    name: 'HoldfastReaderBehind',
+    severity: 'warning',
+    expr: `max by (instance) (${metric('serving')} unless on (instance) ${isCurrent})`,
+    forSeconds: minutes(15),
+    summary:
+      '{{ $labels.instance }} does not replicate, or lags by over 15 minutes beyond its delay.',
+  };
+}
+
 function migrationAlerts({ namespace, minutes }: Scope): readonly Alert[] {
   const metric = (name: string): string => `holdfast_migration_${name}${selector(namespace)}`;
   const broken = `max(${metric('broken')}) == 1`;
@@ -318,6 +331,7 @@ export function alertsFor(scope: Scope): readonly Alert[] {
         ]
       : []),
     ...processAlerts(scope),
+    ...(components.includes('reader') ? [readerAlert(scope)] : []),
     ...(components.includes('web') ? apiAlerts(scope) : []),
     ...(components.includes('backup') ? backupAlerts(scope) : []),
     ...(components.includes('maintenance') ? migrationAlerts(scope) : []),

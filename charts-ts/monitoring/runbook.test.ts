@@ -6,7 +6,9 @@ import { settingsFrom } from '../../common/config/settings.ts';
 import { ruleFile } from './rules.ts';
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/guides/monitoring.md'), 'utf8');
-const settings = settingsFrom([{ backup: { repository: 's3:https://store.example/backups' } }]);
+const settings = settingsFrom([
+  { backup: { repository: 's3:https://store.example/backups' }, readers: { replicas: 1 } },
+]);
 const rules = ruleFile(settings, 'shop').groups.flatMap((group) => group.rules);
 
 test("the runbook's sections match the alerts exactly", () => {

@@ -9,12 +9,13 @@ import { shardNamespace } from '../../common/deployment/shard-names.ts';
  */
 
 /** A workload that serves metrics. */
-export type Component = 'operator' | 'gateway' | 'web' | 'backup' | 'maintenance';
+export type Component = 'operator' | 'gateway' | 'reader' | 'web' | 'backup' | 'maintenance';
 
 /** The name of each component's metrics port in its pod. */
 export const PORT_NAMES: Readonly<Record<Component, string>> = {
   operator: 'operator',
   gateway: 'metrics',
+  reader: 'metrics',
   web: 'metrics',
   backup: 'backup',
   maintenance: 'metrics',
@@ -41,6 +42,7 @@ export function furtherShard({ namespace, databaseOnly, gateway }: Settings): nu
 export const componentsOf = (settings: Settings): readonly Component[] => [
   'operator',
   ...(settings.gateway.replicas === 0 ? [] : (['gateway'] as const)),
+  ...(settings.readers.replicas === 0 ? [] : (['reader'] as const)),
   ...(settings.databaseOnly ? [] : (['web'] as const)),
   ...(settings.backup.enabled ? (['backup'] as const) : []),
   ...(furtherShard(settings) === undefined ? (['maintenance'] as const) : []),

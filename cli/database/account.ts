@@ -1,7 +1,9 @@
 import { scopeReason } from '../../common/config/sections/accounts.ts';
+import { Problem } from '../../common/errors/problem.ts';
 import { accountKey, checkUserName, type Role } from '../../common/mysql/database-names.ts';
 import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
+import type { Address, Databases } from '../../platform/maintenance/databases/adapter.ts';
 import { wantedAccount } from '../../platform/maintenance/databases/declared.ts';
 import { listAccounts } from '../../platform/maintenance/databases/observe.ts';
 import { credentialsOfUser } from '../../platform/maintenance/databases/passwords.ts';
@@ -22,6 +24,17 @@ interface CreateOptions extends Options {
   readonly databases?: readonly string[];
 }
 
+/** @throws Problem if `--readers` is given for a shard that has none */
+async function readersIfWanted(options: Options, shard: Databases): Promise<Address | undefined> {
+  if (options.readers !== true) return undefined;
+  const address = await shard.readers?.();
+  if (address !== undefined) return address;
+  throw new Problem(
+    'There are no readers for this account. Set readers.replicas, or omit --readers. Readers copy only shard 0.',
+    { code: 'OPERATION_REFUSED' },
+  );
+}
+
 /**
  * `holdfast account create`: creates a MySQL account with a role, and prints its connection URL.
  */
@@ -36,8 +49,12 @@ export async function create(given: CreateOptions, name: string): Promise<number
   using adapters = await adaptersOf(options, options.copyTo);
   const wanted = wantedAccount({ name, role: given.role, databases }, false);
   const shard = options.shard ?? (await shardForAccount(adapters, wanted));
+  const readers = await readersIfWanted(options, adapterAt(adapters, shard));
   const created = await createAccount(options, adapters, { ...wanted, shard });
-  printUrl({ database: created.database, user: name, password: created.password }, created.address);
+  printUrl(
+    { database: created.database, user: name, password: created.password },
+    readers ?? created.address,
+  );
   hint(created.change ?? `The account ${name} exists.`);
   hint(whereStored(options, accountKey(name)));
   explain(created.address);
@@ -61,7 +78,7 @@ export async function url(given: Options, user: string): Promise<number> {
       address: primary.address,
     }),
   );
-  printUrl(login, address);
+  printUrl(login, (await readersIfWanted(options, adapterAt(adapters, shard))) ?? address);
   explain(address);
   return EXIT.ok;
 }

@@ -6,6 +6,7 @@ const FOR = [
   '--for <driver>',
   'print the form that a driver needs, such as mysql2, jdbc or rails',
 ] as const;
+const READERS = ['--readers', 'print the URL of the readers instead of the gateway'] as const;
 const COPY_TO = [
   '--copy-to <namespace>',
   "on Kubernetes, keep a copy of its Secret in your application's namespace",
@@ -77,6 +78,7 @@ function addAccountCommands(program: Command): void {
     .option('--databases <names...>', 'databases that a read-only or cdc account may read')
     .option(...COPY_TO)
     .option(...FOR)
+    .option(...READERS)
     .option('--json', 'print the result as JSON')
     .action(does(async () => (await import('./account.ts')).create));
   account
@@ -84,6 +86,7 @@ function addAccountCommands(program: Command): void {
     .description('Print the connection URL of an account, with its password')
     .argument('<user>', 'user name of the account')
     .option(...FOR)
+    .option(...READERS)
     .option('--json', 'print the result as JSON')
     .action(does(async () => (await import('./account.ts')).url));
   account

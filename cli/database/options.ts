@@ -8,6 +8,7 @@ import { checkCopyTarget } from '../../platform/kubernetes/data/database-secrets
 export interface Options extends Where {
   readonly json?: boolean;
   readonly for?: string;
+  readonly readers?: boolean;
   readonly also?: readonly string[];
   readonly user?: string;
   readonly copyTo?: string;

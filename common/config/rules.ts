@@ -14,6 +14,7 @@ import { gatewayViolations } from './sections/gateway.ts';
 import { httpsViolations } from './sections/https.ts';
 import { monitoringViolations } from './sections/monitoring.ts';
 import { podViolations } from './sections/pods.ts';
+import { readerViolations } from './sections/readers.ts';
 import { shardViolations } from './sections/shards.ts';
 import { storageViolations } from './sections/storage.ts';
 import { virtualIpViolations } from './sections/virtual-ip.ts';
@@ -119,6 +120,7 @@ export const violations = (settings: Settings, platform: Platform): readonly Vio
   ...shardViolations(settings, platform),
   ...httpsViolations(settings, platform, PORT_SPAN),
   ...gatewayViolations(settings, platform, PORT_SPAN),
+  ...readerViolations(settings, platform),
   ...apiViolations(settings, platform),
   ...monitoringViolations(settings.monitoring, platform),
   ...virtualIpViolations(settings.edge.virtualIp, platform),

@@ -24,6 +24,7 @@ import { gateway } from './sections/gateway.ts';
 import { https } from './sections/https.ts';
 import { monitoring } from './sections/monitoring.ts';
 import { pods } from './sections/pods.ts';
+import { readers } from './sections/readers.ts';
 import { scheduling } from './sections/scheduling.ts';
 import { shards } from './sections/shards.ts';
 import { expandableStorage, storage } from './sections/storage.ts';
@@ -308,6 +309,7 @@ export const SCHEMA = section({
     'kubernetes',
   ),
   gateway,
+  readers,
   databases,
   accounts,
   redis,

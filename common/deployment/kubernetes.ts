@@ -19,6 +19,8 @@ export const WORKLOADS = {
   maintenance: 'maintenance',
   /** The MySQL endpoint for applications. */
   gateway: 'gateway',
+  /** Read-only copies outside the quorum. Only shard 0 has them. */
+  reader: 'reader',
   /** Exists unless `backup.enabled` is false. */
   backup: 'backup',
 } as const;
@@ -111,6 +113,7 @@ export const CERTIFIED = {
   redis: { certificate: 'redis.crt', key: 'redis.key' },
   sentinel: { certificate: 'sentinel.crt', key: 'sentinel.key' },
   gateway: { certificate: 'gateway.crt', key: 'gateway.key' },
+  reader: { certificate: 'reader.crt', key: 'reader.key' },
 } as const;
 /** One of {@link CERTIFIED}. */
 export type CertifiedServer = keyof typeof CERTIFIED;
@@ -213,6 +216,8 @@ export const PORTS = {
   gateway: 3306,
   gatewayRead: 3307,
   gatewayMetrics: 9090,
+  reader: 3306,
+  readerStatus: 9090,
   redis: 6379,
   sentinel: 26_379,
   web: 8080,
@@ -349,6 +354,7 @@ const namesOf = (services: readonly string[], namespace: string): readonly strin
 export const certifiedNames = (namespace: string): Record<CertifiedServer, readonly string[]> => ({
   mysql: namesOf([`*.${WORKLOADS.mysql}`, ...Object.values(ROLE_SERVICES)], namespace),
   gateway: namesOf([WORKLOADS.gateway], namespace),
+  reader: namesOf([WORKLOADS.reader], namespace),
   redis: redisEndpoints(namespace, 'redis', MAX_REDIS_PODS).map(({ host }) => host),
   sentinel: redisEndpoints(namespace, 'sentinel', MAX_REDIS_PODS).map(({ host }) => host),
 });

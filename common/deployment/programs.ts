@@ -16,6 +16,7 @@ export const PROGRAMS = {
   backup: 'data/backup/main.ts',
   'backup-command': 'data/backup/commands/in-pod.ts',
   'restore-volume': 'data/backup/restore/restore-volume.ts',
+  reader: 'data/reader/main.ts',
   'export-backup': 'data/table-restore/export-process.ts',
   maintenance: 'platform/kubernetes/maintenance-process.ts',
   controller: 'platform/kubernetes/controller-process.ts',

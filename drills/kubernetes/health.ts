@@ -11,7 +11,12 @@ import {
 import { problemsOfMembers } from '../stack/health.ts';
 
 /** Workloads that the settings can leave out. */
-const OPTIONAL = new Set<string>([WORKLOADS.backup, WORKLOADS.gateway, WORKLOADS.maintenance]);
+const OPTIONAL = new Set<string>([
+  WORKLOADS.backup,
+  WORKLOADS.gateway,
+  WORKLOADS.maintenance,
+  WORKLOADS.reader,
+]);
 /** Workloads that a database-only installation lacks. */
 const API = new Set<string>([WORKLOADS.edge, WORKLOADS.web, WORKLOADS.redis, WORKLOADS.sentinel]);
 

@@ -3,9 +3,9 @@ import { jobOf, shardsOf, type Component } from '../../charts-ts/monitoring/targ
 import { shardBasePort } from '../../common/config/sections/shards.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { LOOPBACK } from '../../common/names.ts';
-import { portsFrom } from './stack/layout.ts';
+import { portsFrom, readersFrom } from './stack/layout.ts';
 
-type Processes = readonly (readonly [name: string, port: number])[];
+type Processes = readonly (readonly [name: string, port: number, host?: string])[];
 
 function localProcesses(settings: Settings, shard: number): Record<Component, Processes> {
   const ports = portsFrom(shardBasePort(settings.local.basePort, shard));
@@ -14,6 +14,9 @@ function localProcesses(settings: Settings, shard: number): Record<Component, Pr
   return {
     operator: [['operator', ports.operator]],
     gateway: numbered('gateway', settings.gateway.replicas, ports.gatewayMetrics),
+    reader: readersFrom(settings.local.basePort, settings.readers.replicas).map(
+      ({ name, statusPort, host }) => [name, statusPort, host],
+    ),
     web: numbered('web', settings.web.replicas, ports.webMetrics),
     backup: [['backup', ports.backup]],
     maintenance: [['supervisor', ports.supervisor]],
@@ -28,8 +31,8 @@ export const localScrapeConfig = (settings: Settings, name: string): object => (
   ...jobHeader(name),
   static_configs: shardsOf(settings, name).flatMap(({ shard, namespace, components }) =>
     components.flatMap((component) =>
-      localProcesses(settings, shard)[component].map(([instance, port]) => ({
-        targets: [`${LOOPBACK}:${port}`],
+      localProcesses(settings, shard)[component].map(([instance, port, host = LOOPBACK]) => ({
+        targets: [`${host}:${port}`],
         labels: { namespace, job: jobOf(component), instance },
       })),
     ),

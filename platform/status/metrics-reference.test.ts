@@ -9,10 +9,11 @@ import { PORTS } from '../../common/deployment/kubernetes.ts';
 import { virtualIpMetrics } from '../../common/servers/keepalived/http.ts';
 import { backupMetrics } from '../../data/backup/metrics.ts';
 import { migrationMetrics } from '../../data/migrate/process/metrics.ts';
+import { readerMetrics } from '../../data/reader/metrics.ts';
 import { createMetrics as gatewayMetrics } from '../../gateway/monitoring/metrics.ts';
 import { createMetrics as operatorMetrics } from '../../operator/metrics.ts';
 import * as service from '../../service/metrics.ts';
-import { portsFrom } from '../local/stack/layout.ts';
+import { portsFrom, readersFrom } from '../local/stack/layout.ts';
 
 const PAGE = join(import.meta.dirname, '../../docs/reference/metrics.md');
 const LOCAL = portsFrom(18_000);
@@ -27,6 +28,7 @@ service.watchTopology(web, [{ primary: unused, replicas: unused } as never]);
 service.watchCoverage(web, [{ tables: [], feed: { covers: unused } }]);
 service.watchRedis(web, unused);
 const operator = operatorMetrics(unused).registry;
+const [READER] = readersFrom(LOCAL.mysql(0), 1);
 const backup = backupMetrics(unused);
 const migration = migrationMetrics(undefined);
 
@@ -63,6 +65,7 @@ These programs serve \`/metrics\`. Names that end in \`_total\` are counters, an
 | web | ${LOCAL.webMetrics(0)}, ${LOCAL.webMetrics(1)} | ${PORTS.webMetrics} |
 | gateway | ${LOCAL.gatewayMetrics(0)}, ${LOCAL.gatewayMetrics(1)} | ${PORTS.gatewayMetrics} |
 | backup | ${LOCAL.backup} | ${PORTS.backup} |
+| reader | ${READER.statusPort} and following, on ${READER.host} | ${PORTS.readerStatus} |
 | maintenance (locally, the supervisor) | ${LOCAL.supervisor} | ${PORTS.maintenance} |
 | keepalived | ${LOCAL.keepalived(0)}, ${LOCAL.keepalived(1)} | \`edge.virtualIp.statusPort\`, on the node |
 
@@ -86,6 +89,10 @@ ${table(web)}
 ## Backup
 
 ${table(backup)}
+
+## Reader
+
+${table(readerMetrics(unused))}
 
 ## Gateway
 

@@ -12,6 +12,7 @@ export type ProcessKind =
   | 'backup'
   | 'follower'
   | 'gateway'
+  | 'reader'
   | 'keepalived'
   | 'relay';
 

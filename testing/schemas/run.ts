@@ -7,12 +7,13 @@ import type { Content } from './content.ts';
 import { importDatabase } from './import.ts';
 import { migrate } from './migration.ts';
 import { type Expected, restoreDatabase, restoreEverything, restoreTable } from './restores.ts';
-import { TestBed, MEMBERS } from './test-bed.ts';
+import { READER, TestBed, MEMBERS } from './test-bed.ts';
 
 /* Sends schemas through every path on which holdfast copies data, and compares each copy with a stock server. */
 
 export const PATHS = [
   'replication',
+  'reader',
   're-seed',
   'restore',
   'restore-table',
@@ -153,7 +154,7 @@ export async function runSchemas({
   tables,
   log,
 }: Run): Promise<readonly string[]> {
-  await using bed = await TestBed.start(log);
+  await using bed = await TestBed.start(log, paths.includes('reader'));
   // A migration writes its own databases on the stock server.
   const onlyMigrates = paths.every((path) => path === 'migration' || path === 'verify');
   const databases = onlyMigrates ? [] : await createDatabases(bed, schemas);
@@ -170,6 +171,10 @@ export async function runSchemas({
   const steps: Readonly<Record<(typeof PATHS)[number], () => Promise<void>>> = {
     replication: () =>
       each(async (name, content) => bed.compare('replication', content, await bed.onMembers(name))),
+    reader: () =>
+      each(async (name, content) =>
+        bed.compare('reader', content, await bed.onMembers(name, [READER])),
+      ),
     're-seed': async () => {
       const member = await reseed(bed);
       await each(async (name, content) =>

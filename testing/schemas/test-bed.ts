@@ -12,6 +12,7 @@ import { TestStack } from '../harness/test-stack.ts';
 import { type Content, contentOf, differences } from './content.ts';
 
 export const MEMBERS = ['mysql-0', 'mysql-1', 'mysql-2'] as const;
+export const READER = 'reader-0';
 
 /** The members' way to enforce foreign keys, which is the only one before MySQL 9.6. */
 const STOCK_CONFIG = 'loose_innodb_native_foreign_keys = ON';
@@ -41,9 +42,12 @@ export class TestBed implements AsyncDisposable {
     this.log = log;
   }
 
-  static async start(log: TestBed['log']): Promise<TestBed> {
+  static async start(log: TestBed['log'], hasReader = false): Promise<TestBed> {
     const directory = temporaryDirectory('holdfast-');
-    writeFileSync(join(directory, 'holdfast.yaml'), SETTINGS);
+    writeFileSync(
+      join(directory, 'holdfast.yaml'),
+      `${SETTINGS}readers: { replicas: ${Number(hasReader)} }`,
+    );
     const env = {
       INIT_CWD: directory,
       BACKUP_REPOSITORY: join(directory, 'repository'),
@@ -58,6 +62,8 @@ export class TestBed implements AsyncDisposable {
       'the time zones',
       async () => (await stack.query('SELECT 1 FROM mysql.time_zone LIMIT 1')).length > 0,
     );
+    // The reader must get the schemas from the binary log, and not from its clone.
+    if (hasReader) await stack.healthy();
     return new TestBed(stock, stack, log);
   }
 

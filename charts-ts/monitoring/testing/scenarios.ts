@@ -286,6 +286,15 @@ export const SCENARIOS: readonly Scenario[] = [
     firing: { '14m': [], '15m': ['CacheUnavailable'] },
   },
   {
+    name: 'a reader alerts when it stops replicating, but not for its delay',
+    settings: { readers: { replicas: 1, delaySeconds: 3600 } },
+    series: {
+      'holdfast_reader_serving{instance="reader-0"}': ONE,
+      'holdfast_reader_lag_seconds{instance="reader-0"}': '3600x9 stale',
+    },
+    firing: { '24m': [], '25m': ['ReaderBehind instance="reader-0"'] },
+  },
+  {
     name: 'failing backups alert',
     series: { [backup('failing')]: RISES },
     firing: { '19m': [], '20m': ['BackupFailing'] },

@@ -62,6 +62,13 @@ export const scheduling = section(
       ),
       tolerations: tolerations('Added to `scheduling.tolerations` for the MySQL members.'),
     }),
+    readers: section({
+      nodeSelector: stringMap(
+        'labels',
+        'Added to `scheduling.nodeSelector` for the readers. It overrides equal keys.',
+      ),
+      tolerations: tolerations('Added to `scheduling.tolerations` for the readers.'),
+    }),
     priorityClass: objectName(
       'PriorityClass',
       "An existing PriorityClass for all pods. Empty: holdfast's own, or none without `create.priorityClasses`.",

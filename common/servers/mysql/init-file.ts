@@ -11,21 +11,21 @@ const SESSION_SETTINGS =
  * Makes a member read-only and offline at each start, because a member must never start writable.
  * Options in my.cnf would not be enough, because `SET PERSIST` overrides them.
  */
-const START_CLOSED =
-  'SET GLOBAL super_read_only = ON, GLOBAL offline_mode = ON, ' +
-  'GLOBAL rpl_semi_sync_source_enabled = OFF;';
+const START_CLOSED = 'SET GLOBAL super_read_only = ON, GLOBAL offline_mode = ON';
 
 /** The statements that depend on the installation. */
 interface InitParts {
   readonly accounts: string;
   readonly defaultZone: string;
+  /** A reader lacks the plugins for semisynchronous replication. */
+  readonly isReader?: true;
 }
 
 /**
  * Builds the `init_file` that a member runs at each start, before it accepts connections. The
  * statements are not replicated and use no GTID.
  */
-export const initFile = ({ accounts, defaultZone }: InitParts): string =>
+export const initFile = ({ accounts, defaultZone, isReader }: InitParts): string =>
   [
     SESSION_SETTINGS,
     accounts,
@@ -35,6 +35,6 @@ export const initFile = ({ accounts, defaultZone }: InitParts): string =>
     INSTALL_CLASSIC_HASHING,
     LOAD_FOREIGN_KEYS,
     // This must come last: once it sets super_read_only, nothing can be written.
-    START_CLOSED,
+    `${START_CLOSED}${isReader ? '' : ', GLOBAL rpl_semi_sync_source_enabled = OFF'};`,
     '',
   ].join('\n');

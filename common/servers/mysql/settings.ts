@@ -1,6 +1,7 @@
 import { RECEIVED_TRACE_LEVEL, type Durability } from '../../mysql/durability.ts';
 import { acknowledgments } from '../../mysql/members.ts';
 import type { CertificateFiles } from '../../security/certificate.ts';
+import type { PemFiles } from '../certificate.ts';
 import { renderOptions, type UserOptions } from './options.ts';
 import { performanceSchemaOptions } from './performance-schema.ts';
 import { sizeOptions, type Resources } from './sizes.ts';
@@ -104,13 +105,15 @@ const PLAIN = `
 tls_version =
 admin_tls_version =`;
 
-/** The TLS options, which also apply to the admin port. */
-const encrypted = ({ ca, certificate, key }: CertificateFiles): string => `
-ssl_ca = ${ca}
+const served = ({ certificate, key }: PemFiles): string => `
 ssl_cert = ${certificate}
-ssl_key = ${key}
+ssl_key = ${key}`;
+
+/** The TLS options, which also apply to the admin port. */
+const encrypted = (files: CertificateFiles): string => `
+ssl_ca = ${files.ca}${served(files)}
 # For a CLONE from another member.
-clone_ssl_ca = ${ca}`;
+clone_ssl_ca = ${files.ca}`;
 
 const SERVICE = `
 character_set_server = utf8mb4
@@ -175,6 +178,34 @@ ${SERVICE}
 ${FIXED_RESOURCES}
 ${performanceSchemaOptions(performanceSchema)}
 ${slowLog === undefined ? '' : slowLogOptions(slowLog)}`;
+
+const DISPOSABLE = `
+# A reader has no binary log, so nothing can replicate from it. After a crash, it fetches again
+# whatever InnoDB has lost.
+gtid_mode = ON
+enforce_gtid_consistency = ON
+disable_log_bin
+relay_log = relay
+relay_log_recovery = ON
+replica_preserve_commit_order = ON
+innodb_flush_log_at_trx_commit = 2`;
+
+/** Renders the `[mysqld]` options of a reader, without its paths and its address. */
+export const readerSettings = ({
+  performanceSchema = 'minimal',
+  tls,
+  ...resources
+}: Resources &
+  Pick<SharedSettings, 'performanceSchema'> & {
+    readonly tls?: PemFiles;
+  }): string => `${sizeOptions(resources)}
+${DISPOSABLE}
+${REPLICABLE}
+${CLOSED}${tls === undefined ? PLAIN : served(tls)}
+${SERVICE}
+${FIXED_RESOURCES}
+${performanceSchemaOptions(performanceSchema)}
+`;
 
 /**
  * Renders the my.cnf of a local member.

@@ -6,8 +6,8 @@ import { runOnFiles } from './files.ts';
 import { initFile } from './init-file.ts';
 import { initializeMember, type Initialization } from './initialize.ts';
 import { wantsLowerCaseNames } from './name-case.ts';
-import { renderOptions } from './options.ts';
 import { releaseReserveForStart, volumeMiBOf } from './reserve.ts';
+import { restoredPart } from './restored.ts';
 import { type Peers, rewindMember } from './rewind.ts';
 import { renderSettings, type MemberSettings } from './settings.ts';
 import { defaultZoneStatements } from './time-zones/default-time-zone.ts';
@@ -49,14 +49,9 @@ export async function prepareMember(member: MemberStart): Promise<PreparedMember
   const lowerCaseNames = wantsLowerCaseNames(settings.config);
   const released = await releaseReserveForStart(directory);
   const initialized = await initializeMember({ ...member, lowerCaseNames });
-  const env = { OPTIONS: renderOptions(settings.config ?? {}) };
-  const restored = async (what: 'options' | 'zone'): Promise<string> => {
-    const { lines } = await runOnFiles(directory, `restored_${what} "$OPTIONS"`, { env });
-    return lines.map((line) => `${line}\n`).join('');
-  };
   const [restoredOptions, restoredZone] = await Promise.all([
-    restored('options'),
-    restored('zone'),
+    restoredPart(directory, 'options', settings.config),
+    restoredPart(directory, 'zone', settings.config),
   ]);
   const statements = initFile({
     accounts: accountStatements(passwords),

@@ -49,18 +49,23 @@ export const findInstalled = async (
  */
 export const MYSQL_PROGRAMS = 'MYSQL_PROGRAMS';
 
+/** Finds the MySQL programs that the container image or the supervisor provides. */
+export async function providedMysql(): Promise<ProgramsByName | undefined> {
+  const chosen = process.env[MYSQL_PROGRAMS];
+  if (chosen !== undefined) return JSON.parse(chosen) as ProgramsByName;
+  return (
+    (await findInstalled('mysql', { cacheDir: CACHE_DIR })) ??
+    (await programsOnPath('mysql', ['mysqld']))
+  );
+}
+
 /**
  * Finds the programs for backup and restore, which the container image or the supervisor has
  * installed.
  * @throws Problem if a program is missing; the message names the program
  */
 export async function backupPrograms(): Promise<BackupPrograms> {
-  const chosen = process.env[MYSQL_PROGRAMS];
-  const mysql =
-    chosen === undefined
-      ? ((await findInstalled('mysql', { cacheDir: CACHE_DIR })) ??
-        (await programsOnPath('mysql', ['mysqld'])))
-      : (JSON.parse(chosen) as ProgramsByName);
+  const mysql = await providedMysql();
   const restic = await findInstalled('restic', { cacheDir: CACHE_DIR });
   return {
     mysqld: mysql?.['mysqld'] ?? missingForBackups('mysql'),

@@ -21,7 +21,7 @@ import type { Access } from './members.ts';
 /** The member to inspect and the credentials to connect with. */
 export interface Inspection {
   readonly member: Member;
-  readonly access: Access;
+  readonly access: Omit<Access, 'service'>;
   /** Aborting also kills the statement that is running on the member. */
   readonly signal: AbortSignal;
 }
@@ -32,7 +32,7 @@ const KILL_MS = 2000;
  * Runs `work` in a session of the replication account. Letting that account read tables exposes
  * nothing new, because the account can already copy all data with CLONE.
  */
-async function inspect<T>(
+export async function inspect<T>(
   { member, access: { replication: password, encryption }, signal }: Inspection,
   work: (query: Query, id: number) => Promise<T>,
 ): Promise<T> {

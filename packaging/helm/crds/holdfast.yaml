@@ -129,6 +129,16 @@ spec:
                         tolerations:
                           description: "Added to `scheduling.tolerations` for the MySQL members. Default: []."
                           x-kubernetes-preserve-unknown-fields: true
+                    readers:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      properties:
+                        nodeSelector:
+                          description: "Added to `scheduling.nodeSelector` for the readers. It overrides equal keys. Default: {}."
+                          x-kubernetes-preserve-unknown-fields: true
+                        tolerations:
+                          description: "Added to `scheduling.tolerations` for the readers. Default: []."
+                          x-kubernetes-preserve-unknown-fields: true
                     priorityClass:
                       description: "An existing PriorityClass for all pods. Empty: holdfast's own, or none without `create.priorityClasses`. Default: \"\"."
                       type: string
@@ -285,6 +295,39 @@ spec:
                           x-kubernetes-preserve-unknown-fields: true
                         memory:
                           description: 'Memory request and limit of a gateway container. Default: "384Mi".'
+                          x-kubernetes-preserve-unknown-fields: true
+                readers:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                  properties:
+                    replicas:
+                      description: "Number of readers: read-only copies of shard 0 that take no part in commits or failovers. Default: 0."
+                      type: integer
+                    delaySeconds:
+                      description: "How long the readers wait before they apply a transaction, seconds. Default: 0."
+                      type: integer
+                    bufferPoolMiB:
+                      description: "Size of a reader's InnoDB buffer pool, MiB. Default: 128."
+                      type: integer
+                    storage:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      properties:
+                        size:
+                          description: "Initial size of the volume for a reader's data and relay logs. Immutable after the first kubectl apply. Default: \"2Gi\"."
+                          x-kubernetes-preserve-unknown-fields: true
+                        class:
+                          description: "Its StorageClass; empty for the cluster's default. Immutable after the first kubectl apply. Default: \"\"."
+                          type: string
+                    resources:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                      properties:
+                        cpu:
+                          description: 'CPU request of a reader container. Default: "100m".'
+                          x-kubernetes-preserve-unknown-fields: true
+                        memory:
+                          description: 'Memory request and limit of a reader container. Default: "896Mi".'
                           x-kubernetes-preserve-unknown-fields: true
                 databases:
                   description: "Databases to create, each with an account: a list of names, or a map from a name to `{user: NAME, also: [NAME], requireTls: true, shard: K, passwordSecret: NAME, copyTo: [NAMESPACE]}`, where all keys are optional. Removing one drops nothing. Default: []."

@@ -2,6 +2,8 @@ import { connect } from 'node:net';
 import {
   ANNOTATIONS,
   LABELS,
+  labelSelector,
+  serviceHost,
   PORTS,
   SECRET,
   WORKLOADS,
@@ -39,6 +41,13 @@ export function kubernetesDatabases(
   const forwards = new Forwards(kube);
   return {
     store: secretStore(installation, shard, { to: copyTo }),
+    async readers() {
+      if ((await kube.find('statefulSets', WORKLOADS.reader)) === undefined) return undefined;
+      const [member] = await kube.list('pods', labelSelector(WORKLOADS.mysql));
+      const domain = member?.metadata.annotations?.[ANNOTATIONS.clusterDomain];
+      const host = serviceHost(WORKLOADS.reader, namespace, domain);
+      return { host, port: PORTS.reader, followsFailovers: true };
+    },
     async primary() {
       const [secret, pods, gateway] = await Promise.all([
         kube.find('secrets', SECRET.name),

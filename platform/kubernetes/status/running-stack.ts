@@ -1,3 +1,4 @@
+import type { ReaderView } from '../../../common/config/reader-api.ts';
 import {
   hasBuiltInRepository,
   LABELS,
@@ -17,6 +18,7 @@ import { operationStatus } from '../../maintenance/record.ts';
 import type { RunningStack } from '../../running-stack.ts';
 import { lastFailoverIn, withEarlierEvents } from '../../status/history.ts';
 import type { TableRow } from '../../status/process.ts';
+import { readerFields } from '../../status/readers.ts';
 import { throttlingIn } from '../../status/throttling.ts';
 import type { StatusView } from '../../status/view.ts';
 import { attach } from '../access/attach.ts';
@@ -53,6 +55,7 @@ const SHOWN = {
   [WORKLOADS.sentinel]: { kind: 'sentinel', role: 'watches' },
   [WORKLOADS.gateway]: { kind: 'gateway', role: 'proxy' },
   [WORKLOADS.mysql]: { kind: 'mysql', role: null },
+  [WORKLOADS.reader]: { kind: 'reader', role: 'reader' },
   [WORKLOADS.operator]: { kind: 'operator', role: 'standby' },
   [WORKLOADS.backup]: { kind: 'backup', role: 'archives' },
   [WORKLOADS.maintenance]: { kind: 'maintenance', role: 'reconciler' },
@@ -121,7 +124,7 @@ const httpGet = (
 async function outputs(
   { kube, probes }: Source,
   pods: readonly Pod[],
-  container: 'mysql' | 'redis' | 'sentinel' | 'gateway' | 'maintenance',
+  container: 'mysql' | 'redis' | 'sentinel' | 'gateway' | 'maintenance' | 'reader',
   script: string,
 ): Promise<ReadonlyMap<string, string>> {
   const own = pods.filter((pod) => componentOf(pod) === container);
@@ -195,6 +198,7 @@ async function status(source: Source, pods: readonly Pod[]): Promise<StatusView>
   const { kube, probes } = source;
   // The status omits earlier events on an error, because the user may not read ConfigMaps.
   const history = storedHistory(kube).catch(() => undefined);
+  const readers = outputs(source, pods, WORKLOADS.reader, httpGet(PORTS.readerStatus, '/status'));
   const [members, redis, sentinels, zones, backup, operator, leader, virtualIp] = await Promise.all(
     [
       outputs(source, pods, WORKLOADS.mysql, readMemberState()),
@@ -210,6 +214,7 @@ async function status(source: Source, pods: readonly Pod[]): Promise<StatusView>
     ],
   );
   const { entries = [] } = (await history) ?? {};
+  const ofReaders = await readers;
   const started = pods
     .flatMap(({ status: { startTime } }) => startTime?.toString() ?? [])
     .toSorted();
@@ -221,6 +226,8 @@ async function status(source: Source, pods: readonly Pod[]): Promise<StatusView>
       .map((row) => {
         const info = redis.get(row.name) ?? sentinels.get(row.name);
         if (info !== undefined) return withRedisInfo(row, info, sentinels.size > 0);
+        const body = ofReaders.get(row.name)?.split('\r\n\r\n')[1];
+        if (body !== undefined) return { ...row, ...readerFields(JSON.parse(body) as ReaderView) };
         return { ...row, ...memberStateIn(members.get(row.name) ?? '') };
       }),
     warnings: placementWarnings(pods, zones),

@@ -15,7 +15,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Sources } from '../../../common/config/load.ts';
 import type { Settings } from '../../../common/config/settings.ts';
 import { Problem } from '../../../common/errors/problem.ts';
-import { API_PATH } from '../../../common/names.ts';
+import { API_PATH, LOOPBACK } from '../../../common/names.ts';
 import { builtInToken } from '../../../common/security/api-token.ts';
 import { ask } from '../../../common/system/http.ts';
 import {
@@ -36,7 +36,7 @@ import { bringUp, refuseSecond } from '../stack/bring-up.ts';
 import { localConfig } from '../stack/config.ts';
 import { dashboardLink } from '../stack/dashboard.ts';
 import { readSecrets } from '../stack/data-directory.ts';
-import { pathsIn } from '../stack/layout.ts';
+import { pathsIn, portsFrom } from '../stack/layout.ts';
 import { withScaledCounts } from '../stack/scaled-counts.ts';
 import type { Stack } from '../stack/stack.ts';
 
@@ -102,6 +102,8 @@ function addressLines(settings: Settings): readonly string[] {
     hasHttps && `HTTPS: https://localhost:${edge.tls.port}${API_PATH}`,
     gateway &&
       `MySQL: ${gateway.host}:${gateway.port}, for reads from replicas :${gateway.readPort}`,
+    settings.readers.replicas > 0 &&
+      `Readers: ${LOOPBACK}:${portsFrom(settings.local.basePort).readers}`,
     databaseOnly && !gateway && 'MySQL has no stable address, because gateway.replicas is 0.',
     databaseOnly && 'Create a database and its account: npx holdfast database create NAME',
   ].filter((line) => typeof line === 'string');

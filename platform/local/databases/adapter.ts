@@ -1,11 +1,11 @@
 import { connect } from 'node:net';
-import { USERS } from '../../../common/names.ts';
+import { LOOPBACK, USERS } from '../../../common/names.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
 import type { Databases } from '../../maintenance/databases/adapter.ts';
 import { requireStatus } from '../commands/running.ts';
 import { shardDirectory, storedShards } from '../shards/paths.ts';
 import { readSecrets } from '../stack/data-directory.ts';
-import { pathsIn } from '../stack/layout.ts';
+import { pathsIn, portsFrom } from '../stack/layout.ts';
 import { addressOf } from './address.ts';
 import { fileStore } from './store.ts';
 
@@ -17,6 +17,11 @@ export const localDatabases = (dataDir: string, shard = 0): Databases => ({
   // Each shard has its own credentials file, because writes to the file are serialized by a lock in
   // that shard's MySQL.
   store: fileStore(shardDirectory(dataDir, shard)),
+  async readers() {
+    const { basePort, processes } = await requireStatus(shardDirectory(dataDir, shard));
+    if (!processes.some(({ kind }) => kind === 'reader')) return undefined;
+    return { host: LOOPBACK, port: portsFrom(basePort).readers, followsFailovers: true };
+  },
   async primary() {
     const directory = shardDirectory(dataDir, shard);
     const whole = await requireStatus(dataDir);

@@ -1,3 +1,4 @@
+import { declaredAccounts } from '../../../common/config/sections/readers.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { requestFor } from '../../maintenance/databases/declared.ts';
 import { databases as operation } from '../../maintenance/databases/operation.ts';
@@ -10,9 +11,10 @@ import type { Host } from '../stack/host.ts';
  * @returns a message for each change
  */
 async function createDeclared(host: Host): Promise<readonly string[]> {
-  const { databases, accounts } = host.parts().config.settings;
+  const { settings } = host.parts().config;
+  const declared = [...settings.databases, ...declaredAccounts(settings)];
   const context = { installation: localInstallation(host), report: () => {}, signal: host.signal };
-  const changes = await runInline(operation, requestFor([...databases, ...accounts]), context);
+  const changes = await runInline(operation, requestFor(declared), context);
   return changes.split('\n').filter((line) => line !== '');
 }
 

@@ -27,6 +27,7 @@ export function shardConfig(
     databases: [],
     accounts: [],
     'gateway.replicas': 0,
+    'readers.replicas': 0,
     'local.basePort': basePort,
     'mysql.shards': 1,
   };

@@ -33,8 +33,8 @@ import {
 import { mysqlOf, readUpgrade, upgradeAtStart, writeUpgrade } from '../upgrade/record.ts';
 import { openVirtualNetwork } from '../virtual-ip/network.ts';
 import { openDataDirectory, readSecrets } from './data-directory.ts';
-import { claimPorts } from './free-ports.ts';
-import { baseOf, numbered, pathsIn, portsFrom } from './layout.ts';
+import { claimPorts, requireFree } from './free-ports.ts';
+import { baseOf, numbered, pathsIn, portsFrom, readerPorts } from './layout.ts';
 import { prepareBackups, validateForMembers } from './reload.ts';
 import type { StackDependencies } from './specs/dependencies.ts';
 import { mysqlStop } from './specs/mysql.ts';
@@ -63,6 +63,7 @@ export async function bringUp(options: BringUp): Promise<Stack> {
       ? undefined
       : await prepareEdge(dataDir, config.settings);
     await checkGateway(config.settings);
+    await requireFree(readerPorts(config.basePort, config.settings.readers.replicas));
     const tlsWarning = await prepareGatewayTls(dataDir, config.settings);
     for (const warning of [httpsWarning, tlsWarning])
       if (warning !== undefined) stack.warnings.push(`Warning: ${warning}`);

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { Counts } from '../../../common/config/sections/counts.ts';
+import { READER_PORT_OFFSET } from '../../../common/config/sections/readers.ts';
 import type { Endpoint, MemberAddress } from '../../../common/mysql/members.ts';
 import { SYNC_PROXY_PORTS } from '../../../common/mysql/sync-proxy.ts';
 import { LOOPBACK } from '../../../common/names.ts';
@@ -83,6 +84,7 @@ export const portsFrom = (base: number) =>
     page: base + SUPERVISOR_OFFSET + 1,
     backup: base + SUPERVISOR_OFFSET + 2,
     follower: base + 76,
+    readers: base + READER_PORT_OFFSET,
     relay: base + 79,
     nginxHealth: (index: number) => base + 80 + index,
     keepalived: (index: number) => base + 85 + index,
@@ -140,6 +142,31 @@ export const syncProxyPorts = (base: number): readonly (Endpoint & { readonly na
   syncProxiesFrom(base).flatMap((proxy) =>
     span(proxy.port, proxy.port + SYNC_PROXY_PORTS - 1).map((port) => ({ ...proxy, port })),
   );
+
+export interface LocalReader extends Endpoint {
+  readonly name: string;
+  readonly statusPort: number;
+}
+
+/** The readers' own addresses. Like the sync proxies, they do not fit into the stack's range. */
+export const readersFrom = (base: number, count: number): readonly LocalReader[] =>
+  Array.from({ length: count }, (_, index) => ({
+    name: `reader-${index}`,
+    host: SYNC_PROXIES.host,
+    port: base + index,
+    statusPort: base + 10 + index,
+  }));
+
+/** Lists all addresses on which the readers listen, each with the name of its process. */
+export const readerPorts = (
+  base: number,
+  count: number,
+): readonly (Endpoint & { readonly name: string })[] =>
+  readersFrom(base, count).flatMap(({ name, host, port, statusPort }) => [
+    { name, host, port },
+    { name, host, port: statusPort },
+    ...(port === base ? [{ name, host: LOOPBACK, port: portsFrom(base).readers }] : []),
+  ]);
 
 /** The paths in a data directory. */
 export const pathsIn = (dataDir: string) =>

@@ -34,6 +34,7 @@ const ORDER: readonly ProcessKind[] = [
   'nginx',
   'keepalived',
   'relay',
+  'reader',
 ];
 
 /** How long the stack may be unhealthy after an update while no member makes progress. */

@@ -26,7 +26,7 @@ interface Scaling extends Pick<Host, 'supervisor' | 'signal'> {
   readonly report: Report;
 }
 
-const FIXED: readonly ProcessKind[] = ['mysql', 'sync', 'operator', 'backup', 'follower'];
+const FIXED: readonly ProcessKind[] = ['mysql', 'sync', 'operator', 'backup', 'follower', 'reader'];
 const BACKENDS: readonly ProcessKind[] = ['redis', 'sentinel', 'web'];
 /**
  * The client-facing process kinds: nginx, the gateway, and the virtual IP's keepalived and relay.

@@ -2,11 +2,12 @@ import { gatewayIndexes } from '../gateway.ts';
 import type { ProcessSpec } from '../supervisor/spec.ts';
 import { virtualIpSpecs } from '../virtual-ip/specs.ts';
 import { readSecrets } from './data-directory.ts';
-import { numbered, pathsIn } from './layout.ts';
+import { numbered, pathsIn, readersFrom } from './layout.ts';
 import type { StackDependencies } from './specs/dependencies.ts';
 import { mysqlSpec } from './specs/mysql.ts';
 import { nginxSpec } from './specs/nginx.ts';
 import { backupSpec, gatewaySpec, operatorSpec, syncProxySpec, webSpec } from './specs/programs.ts';
+import { readerSpec } from './specs/reader.ts';
 import { endpointsOf, redisSpec, sentinelSpec } from './specs/redis.ts';
 
 /**
@@ -50,6 +51,7 @@ export function stackSpecs(parts: StackDependencies): readonly ProcessSpec[] {
     operatorSpec,
     ...(config.settings.backup.enabled ? [backupSpec] : []),
     ...each(gatewayIndexes(config.settings), gatewaySpec),
+    ...each(readersFrom(config.basePort, config.settings.readers.replicas), readerSpec),
     ...each(endpointsOf('redis', config), redisSpec),
     ...each(endpointsOf('sentinel', config), sentinelSpec),
     ...each(indexes('web'), webSpec),

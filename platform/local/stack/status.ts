@@ -1,18 +1,20 @@
+import type { ReaderView } from '../../../common/config/reader-api.ts';
 import type { VirtualIpSettings } from '../../../common/config/sections/virtual-ip.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import type { VirtualIpView } from '../../../common/servers/keepalived/status.ts';
-import { ask, fetchJson } from '../../../common/system/http.ts';
+import { ask, fetchJson, fetchJsonFrom } from '../../../common/system/http.ts';
 import type { BackupView } from '../../../data/backup/status.ts';
 import type { MemberView, OperatorView, EventView } from '../../../operator/view.ts';
 import { lastFailoverIn, withEarlierEvents } from '../../status/history.ts';
 import type { ProcessStatus, ProcessView } from '../../status/process.ts';
+import { readerFields, type ReaderFields } from '../../status/readers.ts';
 import { throttlingIn } from '../../status/throttling.ts';
 import type { StackStatus } from '../../status/view.ts';
 import { storedHistory } from '../history/read.ts';
 import { askRedis, type RedisRequest } from '../redis/client.ts';
 import type { SupervisorEvent } from '../supervisor/supervisor.ts';
 import { observeVirtualIp } from '../virtual-ip/status.ts';
-import { pathsIn } from './layout.ts';
+import { pathsIn, SYNC_PROXIES } from './layout.ts';
 
 type Learned = 'processes' | 'operator' | 'backup' | 'virtualIp' | 'events';
 
@@ -41,11 +43,12 @@ export async function wholeStatus(
   virtualIpSettings?: VirtualIpSettings,
 ): Promise<StackStatus> {
   const running = known.processes.filter(({ pid }) => pid !== null);
-  const [operator, backup, vrrp, throttling, redisRoles] = await Promise.all([
+  const [operator, backup, vrrp, throttling, readers, redisRoles] = await Promise.all([
     statusOf<OperatorView>(running.find(({ kind }) => kind === 'operator')),
     statusOf<BackupView>(running.find(({ kind }) => kind === 'backup')),
     observeVirtualIp(virtualIpSettings, known.processes),
     Promise.all(running.filter(({ kind }) => kind === 'gateway').map(metricsOf)).then(throttlingIn),
+    Promise.all(running.filter(({ kind }) => kind === 'reader').map(readerOf)),
     Promise.all(
       running
         .filter(({ kind }) => kind === 'redis')
@@ -62,7 +65,8 @@ export async function wholeStatus(
     const role = isRunning
       ? roleOf(process, { operator, member, redis: roles, virtualIp: vrrp?.view })
       : null;
-    return { ...process, role, lagSeconds: isRunning ? lagOf(member) : null };
+    const row = { ...process, role, lagSeconds: isRunning ? lagOf(member) : null };
+    return { ...row, ...new Map(readers).get(process.name) };
   });
   const hasBackups = processes.some(({ kind }) => kind === 'backup');
   const { entries } = await storedHistory(pathsIn(known.dataDir).history.operator).catch(() => ({
@@ -93,6 +97,11 @@ const metricsOf = ({ port }: ProcessStatus): Promise<string> =>
     ({ body }) => body,
     () => '',
   );
+
+async function readerOf({ name, port }: ProcessStatus): Promise<readonly [string, ReaderFields]> {
+  const status = fetchJsonFrom({ host: SYNC_PROXIES.host, port }, '/status', STATUS_TIMEOUT_MS);
+  return [name, readerFields((await status.catch(() => undefined)) as ReaderView | undefined)];
+}
 
 async function statusOf<T>(process: ProcessStatus | undefined): Promise<T | null> {
   if (process === undefined) return null;
@@ -142,6 +151,8 @@ function roleOf(
       return 'syncs';
     case 'gateway':
       return 'proxy';
+    case 'reader':
+      return 'reader';
     case 'nginx':
       return 'edge';
     case 'keepalived':

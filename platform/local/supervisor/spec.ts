@@ -7,6 +7,7 @@ export const STOP_ORDER: readonly ProcessKind[] = [
   'keepalived',
   'relay',
   'web',
+  'reader',
   'gateway',
   'follower',
   'backup',

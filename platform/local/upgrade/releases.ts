@@ -81,7 +81,7 @@ function recordUpgrade(
 }
 
 /**
- * Saves the state of a MySQL upgrade, and restarts each member or backup process whose MySQL
+ * Saves the state of a MySQL upgrade, and restarts each member, reader or backup process whose MySQL
  * version changes.
  */
 async function apply(
@@ -93,7 +93,7 @@ async function apply(
   commit(after);
   const changed = stackSpecs(after).filter(
     ({ name, kind }) =>
-      (kind === 'mysql' || kind === 'backup') &&
+      ['mysql', 'backup', 'reader'].includes(kind) &&
       mysqlOf(before, name).mysqld.version !== mysqlOf(after, name).mysqld.version,
   );
   for (const spec of changed) await supervisor.replace(spec);

@@ -73,6 +73,8 @@ export interface PrimaryAccess {
 
 /** The platform adapter for managing the application databases of one shard. */
 export interface Databases {
+  /** The readers' endpoint. Undefined if this shard has none. Only the CLI needs it. */
+  readonly readers?: () => Promise<Address | undefined>;
   /** @returns undefined while no primary can be reached */
   readonly primary: () => Promise<PrimaryAccess | undefined>;
   readonly store: CredentialStore;

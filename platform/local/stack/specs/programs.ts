@@ -64,7 +64,7 @@ interface OwnProgram extends Pick<
  * Node options for a small heap. With V8's defaults, garbage accumulates and the operator uses 145
  * MB instead of 62 MB.
  */
-const SMALL = ['--max-semi-space-size=1', '--optimize-for-size'];
+export const SMALL = ['--max-semi-space-size=1', '--optimize-for-size'];
 
 export const GATEWAY_NODE_OPTIONS: readonly string[] = ['--max-semi-space-size=4'];
 
@@ -82,7 +82,7 @@ function ownLaunch(
   return { argv, env: { ...cache, ...inherited(), HOST: LOOPBACK, ...env } };
 }
 
-function ownSpec(dataDir: string, program: OwnProgram): ProcessSpec {
+export function ownSpec(dataDir: string, program: OwnProgram): ProcessSpec {
   const { file, env, envAtStart, nodeOptions = [], patience = PATIENCE, ...rest } = program;
   const launch = (): Launch => ownLaunch(file, { ...env, ...envAtStart?.() }, nodeOptions);
   const probe = { host: env['HOST'] ?? LOOPBACK, port: program.port, path: '/healthz' };

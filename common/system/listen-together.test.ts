@@ -4,7 +4,7 @@ import { connect, createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { freePorts } from '../../drills/harness/ports.ts';
-import { listenTogether } from './listen.ts';
+import { listenTogether } from './listen-together.ts';
 
 test('without port sharing, a second gateway starts listening on the port once the first gateway stops', async (t) => {
   const [port = 0] = await freePorts(1);

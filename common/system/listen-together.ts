@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { Server } from 'node:net';
-import type { Endpoint } from '../../common/mysql/members.ts';
+import type { Endpoint } from '../mysql/members.ts';
 
 const RETRY_MS = 100;
 /**
@@ -10,9 +10,9 @@ const RETRY_MS = 100;
 const BACKLOG = 10_000;
 
 /**
- * Listens on a port that all gateways on this machine use, until `signal` is aborted.
+ * Listens on a port that several processes on this machine share, until `signal` is aborted.
  * @param canShare whether the operating system balances a port's connections among processes. If
- * false, one gateway listens, and the others wait until the port is free.
+ * false, one process listens, and the others wait until the port is free.
  */
 export async function listenTogether(
   server: Server,

@@ -1,0 +1,106 @@
+import { statSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ReaderView } from '../../common/config/reader-api.ts';
+import { READER_USER } from '../../common/names.ts';
+import type { Cluster } from './cluster.ts';
+import { passwordOf, type ReaderConfig } from './config.ts';
+import { decide, type Decision, type Observation } from './decide.ts';
+import { readExecuted, readReplication, reconnect, startReplication } from './replication.ts';
+import type { Server } from './server.ts';
+
+const POLL_MS = 1000;
+/** How often a healthy reader compares its transactions with the primary's. */
+const COMPARE_MS = 10_000;
+/** A mysqld that responds to nothing for this long is restarted. */
+const HUNG_MS = 60_000;
+
+export interface Following {
+  readonly config: ReaderConfig;
+  readonly cluster: Cluster;
+  readonly show: (view: ReaderView) => void;
+  readonly signal: AbortSignal;
+}
+
+/** Keeps one run of a reader's mysqld replicating. */
+export class Follower {
+  readonly #server: Server;
+  readonly #options: Following;
+  /** The password with which the receiver was last started. */
+  #password = '';
+  #certificateAt: number;
+  #connectedAt = performance.now();
+  #comparedAt = -Infinity;
+  #isAcknowledged: boolean | undefined;
+  #isOpen = false;
+
+  constructor(server: Server, options: Following) {
+    this.#server = server;
+    this.#options = options;
+    this.#certificateAt = statSync(options.config.certificate).mtimeMs;
+  }
+
+  /**
+   * Serves until the reader needs a re-seed.
+   * @returns why it needs one
+   * @throws Error if mysqld exits or hangs, or the signal's reason
+   */
+  async run(): Promise<string> {
+    const { show } = this.#options;
+    const signal = AbortSignal.any([this.#options.signal, this.#server.exited]);
+    for (let respondedAt = performance.now(); ;) {
+      try {
+        const seen = await this.#observe();
+        const decision = decide(seen);
+        if (decision.kind === 'reseed') return decision.reason;
+        await this.#act(decision);
+        const { reason: problem } = decision;
+        show({ isServing: this.#isOpen, lagSeconds: seen.lagSeconds, ...(problem && { problem }) });
+        respondedAt = performance.now();
+      } catch (cause) {
+        signal.throwIfAborted();
+        if (performance.now() - respondedAt > HUNG_MS) throw new Error('mysqld hung', { cause });
+        const problem = `does not respond: ${(cause as Error).message}`;
+        show({ isServing: false, lagSeconds: null, problem });
+      }
+      await sleep(POLL_MS, undefined, { signal }).catch(() => signal.throwIfAborted());
+    }
+  }
+
+  async #observe(): Promise<Observation> {
+    const { cluster, config } = this.#options;
+    const state = await readReplication(this.#server);
+    const now = performance.now();
+    if (state.isReceiving) this.#connectedAt = now;
+    const isHealthy = state.isReceiving && state.isApplying && this.#isAcknowledged === true;
+    if (!isHealthy || now - this.#comparedAt > COMPARE_MS) {
+      this.#isAcknowledged = await cluster.hasAcknowledged(await readExecuted(this.#server));
+      this.#comparedAt = now;
+    }
+    return {
+      ...state,
+      isAcknowledged: this.#isAcknowledged,
+      isStarted: this.#isOpen,
+      disconnectedMs: now - this.#connectedAt,
+      hasOldPassword: this.#password !== passwordOf(config, READER_USER),
+    };
+  }
+
+  async #act({ kind }: Decision): Promise<void> {
+    const { config } = this.#options;
+    const { query } = this.#server;
+    const password = passwordOf(config, READER_USER);
+    if (kind === 'hold' && this.#isOpen) {
+      await query('SET GLOBAL offline_mode = ON');
+      await query('STOP REPLICA');
+    } else if (kind === 'start') {
+      await startReplication(this.#server, config, password);
+      await query('SET GLOBAL offline_mode = OFF');
+    } else if (kind === 'reconnect') await reconnect(this.#server, password);
+    if (kind === 'start' || kind === 'reconnect') this.#password = password;
+    this.#isOpen = kind !== 'hold';
+    const { mtimeMs } = statSync(config.certificate);
+    if (mtimeMs === this.#certificateAt) return;
+    this.#certificateAt = mtimeMs;
+    await query('ALTER INSTANCE RELOAD TLS');
+  }
+}

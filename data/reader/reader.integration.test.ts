@@ -1,0 +1,188 @@
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { until } from '../../common/async/wait.ts';
+import { outcomeOf } from '../../gateway/testing/queries.ts';
+import { readersFrom } from '../../platform/local/stack/layout.ts';
+import { temporaryDirectory } from '../../testing/harness/directory.ts';
+import { TestStack } from '../../testing/harness/test-stack.ts';
+import { slowTest } from '../../testing/tiers.ts';
+
+const LIMIT = { timeout: 240_000 };
+const SETTINGS = join(temporaryDirectory('holdfast-reader-'), 'holdfast.yaml');
+let stack: TestStack;
+let shop = '';
+let reports = '';
+let rows = 0;
+
+const configure = (readers: object) =>
+  writeFileSync(SETTINGS, JSON.stringify({ platforms: ['local'], databaseOnly: true, readers }));
+const holdfast = (line: string) => stack.output(...line.split(' '));
+const eventually = (what: string, holds) =>
+  until({ what, timeoutMs: 120_000, everyMs: 200 }, holds);
+const logIn = (uri: string) => stack.logIn({ uri, rowsAsArray: true });
+const valueOf = async (session, sql: string) => (await session.query(sql))[0][0][0];
+const onReader = async (sql: string) => (await stack.query(sql, 'reader-0'))[0];
+const mysqldPid = () =>
+  Number(readFileSync(join(stack.dataDir, 'reader-0/data/mysqld.pid'), 'utf8'));
+const shows = (problem: RegExp) =>
+  eventually(`${problem}`, async () =>
+    problem.test((await stack.processNamed('reader-0')).problem ?? ''),
+  );
+
+async function write(sql = `INSERT INTO item (id) VALUES (${(rows += 1)})`) {
+  using session = await logIn(shop);
+  await session.query(sql);
+}
+
+/** Writes a row, and waits until the readers' endpoint has every row. */
+async function replicates() {
+  await write();
+  await eventually('the new row on a reader', async () => {
+    using session = await logIn(reports);
+    return (await valueOf(session, 'SELECT COUNT(*) FROM item')) === rows;
+  });
+}
+
+/** Changes the reader behind replication's back. */
+async function tamper(...statements: string[]) {
+  using root = await stack.connect('reader-0');
+  const open = ['SET ROLE ALL', 'SET GLOBAL super_read_only = OFF'];
+  for (const sql of [...open, ...statements, 'SET GLOBAL super_read_only = ON'])
+    await root.query(sql);
+}
+
+before(async () => {
+  configure({});
+  stack = await TestStack.start('--settings', SETTINGS);
+  shop = await holdfast('database create shop');
+  await write('CREATE TABLE item (id INT PRIMARY KEY)');
+  await write();
+}, LIMIT);
+after(() => stack.discard());
+
+test('a reader is added by its setting, and serves an account read-only', LIMIT, async () => {
+  const create = 'account create reports --role read-only --databases shop --readers';
+  await assert.rejects(holdfast(create), /There are no readers/);
+  configure({ replicas: 1 });
+  await holdfast('reload');
+  reports = await holdfast(create);
+  await replicates();
+  using session = await logIn(reports);
+  assert.deepEqual((await session.query('SELECT @@server_id, @@log_bin'))[0], [[1001, 0]]);
+  using owner = await logIn(shop.replace(/:\d+\//, `:${new URL(reports).port}/`));
+  assert.equal(await outcomeOf(owner.query('DELETE FROM item')), 1290);
+  await stack.healthy();
+  assert.match(await holdfast('status'), /^reader-0 +reader +running .* \d\.0 s /m);
+});
+
+test(
+  'a report outlasts DDL, a switchover and a failover, and delays none of them',
+  LIMIT,
+  async () => {
+    using report = await logIn(reports);
+    await report.query('BEGIN');
+    const seen = await valueOf(report, 'SELECT COUNT(*) FROM item');
+    await write('ALTER TABLE item ADD note TEXT');
+    await holdfast('switchover');
+    await write();
+    stack.signal(await stack.primary(), 'SIGKILL');
+    await write();
+    await stack.primary();
+    await stack.assertEverywhere('SELECT COUNT(*), COUNT(note) FROM shop.item', [`${rows} 0`]);
+    assert.equal(await valueOf(report, 'SELECT COUNT(*) FROM item'), seen);
+    await report.query('COMMIT');
+    await replicates();
+  },
+);
+
+test(
+  'a killed reader restarts with its data, and its endpoint leads to no member meanwhile',
+  LIMIT,
+  async () => {
+    const uuid = await onReader('SELECT @@server_uuid');
+    process.kill(mysqldPid(), 'SIGSTOP');
+    await shows(/^does not respond/);
+    await assert.rejects(logIn(reports), { code: 'ECONNREFUSED' });
+    await write();
+    process.kill(mysqldPid(), 'SIGKILL');
+    await replicates();
+    stack.signal('reader-0', 'SIGKILL');
+    await replicates();
+    assert.equal(await onReader('SELECT @@server_uuid'), uuid);
+  },
+);
+
+test('a reader whose applier fails is seeded again', LIMIT, async () => {
+  const uuid = await onReader('SELECT @@server_uuid');
+  await tamper('DROP TABLE shop.item');
+  await replicates();
+  assert.notEqual(await onReader('SELECT @@server_uuid'), uuid);
+});
+
+slowTest('a reader that needs purged binary logs is seeded again', LIMIT, async () => {
+  const uuid = await onReader('SELECT @@server_uuid');
+  await tamper('STOP REPLICA');
+  await shows(/^was stopped by an administrator/);
+  await write();
+  await stack.assertEverywhere('SELECT COUNT(*) FROM shop.item', [`${rows}`]);
+  await eventually('the purge', async () => {
+    const [executed] = await stack.query('SELECT @@global.gtid_executed');
+    for (const member of ['mysql-0', 'mysql-1', 'mysql-2']) {
+      using root = await stack.connect(member);
+      for (const sql of [
+        'SET ROLE ALL',
+        'FLUSH LOCAL BINARY LOGS',
+        'PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY',
+      ])
+        await root.query(sql);
+      if (!(await valueOf(root, `SELECT GTID_SUBSET('${executed}', @@global.gtid_purged)`)))
+        return false;
+    }
+    return true;
+  });
+  await tamper('START REPLICA');
+  await replicates();
+  assert.notEqual(await onReader('SELECT @@server_uuid'), uuid);
+});
+
+slowTest(
+  'a delayed reader keeps its sessions and replicates after a password rotation',
+  LIMIT,
+  async () => {
+    configure({ replicas: 1, delaySeconds: 3 });
+    await holdfast('reload');
+    await replicates();
+    using report = await logIn(reports);
+    const sql = 'SELECT DESIRED_DELAY FROM performance_schema.replication_applier_configuration';
+    assert.equal(await onReader(sql), '3');
+    await holdfast('passwords change');
+    for (const gateway of ['gateway-0', 'gateway-1']) stack.signal(gateway, 'SIGKILL');
+    await eventually('a gateway', () => logIn(shop));
+    await replicates();
+    assert.equal(await valueOf(report, 'SELECT COUNT(*) FROM item'), rows);
+  },
+);
+
+test(
+  'a reader with a transaction that the primary lacks keeps its data, and refuses clients',
+  LIMIT,
+  async () => {
+    const gtid = `SET gtid_next = '${'a'.repeat(8)}-aaaa-aaaa-aaaa-${'a'.repeat(12)}:1'`;
+    await tamper(gtid, 'INSERT INTO shop.item (id) VALUES (-1)', "SET gtid_next = 'AUTOMATIC'");
+    await shows(/^has transactions that the primary lacks/);
+    await assert.rejects(logIn(reports), { code: 'ECONNREFUSED' });
+    const [{ host, port }] = readersFrom(stack.config.basePort, 1);
+    await assert.rejects(logIn(reports.replace(/@.*\//, `@${host}:${port}/`)), { errno: 3032 });
+    assert.equal(await onReader('SELECT MIN(id) FROM shop.item'), '-1');
+  },
+);
+
+test('the last reader is removed by its setting', LIMIT, async () => {
+  const pid = mysqldPid();
+  configure({ replicas: 0 });
+  await holdfast('reload');
+  assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' });
+  await stack.healthy();
+});
