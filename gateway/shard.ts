@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EpochLeases } from '../common/mysql-client/topology/epoch-leases.ts';
+import type { Primary } from '../common/mysql-client/topology/topology.ts';
 import { Activity } from './activity.ts';
 import { Announcements } from './catalog/announcements.ts';
 import { DependentTables } from './catalog/dependent-tables.ts';
@@ -14,6 +15,7 @@ import { SwitchoverDrain } from './failover/switchover.ts';
 import { FlowControl } from './flow/control.ts';
 import { Credentials } from './login/credentials.ts';
 import { LoginQueue } from './login/queue.ts';
+import { Continuity } from './members/continuity.ts';
 import { PrimaryGuard } from './members/primary-guard.ts';
 import { FreshReplicas } from './members/replicas.ts';
 import { FailoverCounts } from './monitoring/failover-counts.ts';
@@ -39,7 +41,7 @@ export interface ShardClient {
   readonly isQuiet: boolean;
   readonly mustReplayIn: (epoch: number) => boolean;
   readonly releaseIfIdle: () => void;
-  readonly leaveBefore: (epoch: number) => void;
+  readonly follow: (primary: Primary) => void;
 }
 
 /** One MySQL cluster behind a gateway. A failover affects only the sessions of its own shard. */
@@ -82,6 +84,7 @@ export class Shard {
       activity,
       guard: new PrimaryGuard({ ...options, epochLeases, holdMs, staleReadMs }),
       replicas: new FreshReplicas(topology, staleReadMs),
+      continuity: new Continuity(topology),
       credentials: new Credentials(topology),
       logMemory: new LogMemory(count),
       barrier: new ReplayBarrier(
@@ -115,8 +118,8 @@ export class Shard {
       }),
     };
     topology.onChange(() => {
-      const epoch = topology.primary()?.epoch ?? 0;
-      for (const session of this.#sessions) session.leaveBefore(epoch);
+      const primary = topology.primary();
+      if (primary !== undefined) for (const session of this.#sessions) session.follow(primary);
       this.context.barrier.followPrimary();
     });
   }

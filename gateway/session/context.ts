@@ -14,6 +14,7 @@ import type { SwitchoverDrain } from '../failover/switchover.ts';
 import type { FlowControl } from '../flow/control.ts';
 import type { Credentials } from '../login/credentials.ts';
 import type { LoginQueue } from '../login/queue.ts';
+import type { Continuity } from '../members/continuity.ts';
 import type { PrimaryGuard } from '../members/primary-guard.ts';
 import type { FreshReplicas } from '../members/replicas.ts';
 import type { FailoverCounts } from '../monitoring/failover-counts.ts';
@@ -36,6 +37,7 @@ export interface Context {
   readonly activity: Activity;
   readonly guard: PrimaryGuard;
   readonly replicas: FreshReplicas;
+  readonly continuity: Continuity;
   readonly credentials: Credentials;
   readonly loginsOn: (member: Member) => LoginQueue;
   readonly lease: Lease;

@@ -1,4 +1,5 @@
 import { ProtocolError } from '../../common/errors/protocol-error.ts';
+import type { Primary } from '../../common/mysql-client/topology/topology.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../errors.ts';
 import type { Handshake } from '../login/authenticator.ts';
 import { CLIENT_CHOICES, COM, ERRNO } from '../protocol/constants.ts';
@@ -124,8 +125,8 @@ export class GatewaySession {
     return this.#commands?.coordinator.mustReplayIn(epoch) ?? false;
   }
 
-  leaveBefore(epoch: number): void {
-    this.#commands?.coordinator.leaveBefore(epoch);
+  follow(primary: Primary): void {
+    this.#commands?.coordinator.follow(primary);
   }
 
   /**

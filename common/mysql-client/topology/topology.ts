@@ -44,6 +44,8 @@ export interface Topology {
    * primary.
    */
   lastResort(): readonly MemberPool[];
+  /** The read-only pool of a member in any role, or undefined if there is no such member. */
+  poolOf(name: string): MemberPool | undefined;
   /**
    * Waits until there is a primary, and returns it.
    * @throws the signal's reason if the signal is aborted first
@@ -187,6 +189,10 @@ export class WatchedTopology implements Topology {
   lastResort(): readonly MemberPool[] {
     this.#use();
     return this.#poolsOf(this.#roles.lastResort);
+  }
+
+  poolOf(name: string): MemberPool | undefined {
+    return this.#poolsOf([name])[0];
   }
 
   async waitForPrimary(signal: AbortSignal): Promise<Primary> {

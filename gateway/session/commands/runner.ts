@@ -139,7 +139,7 @@ export class Runner {
       await dropScratchWarnings(link.backend, response);
     const inspection = this.#inspector.after(link, command, response);
     const finding = inspection && (await inspection);
-    const unconfirmed = this.#isAcknowledged(response) ? undefined : this.#confirmPrimary(link);
+    const unconfirmed = this.#isAcknowledged(response) ? undefined : this.#confirmMember(link);
     if (unconfirmed !== undefined) await unconfirmed;
 
     // Record, in one synchronous step.
@@ -202,7 +202,7 @@ export class Runner {
     });
     if (end.status & STATUS.inTransaction)
       throw new SessionEnded('a wrapped statement did not end');
-    if (!this.#isAcknowledged(end)) await this.#confirmPrimary(link);
+    if (!this.#isAcknowledged(end)) await this.#confirmMember(link);
     this.#countCommits(link, end);
     for (const gtid of end.tracked.gtids) state.tracking.committed(gtid);
     this.meter.observe(commits ? COMMIT : ROLLBACK, end);
@@ -261,9 +261,10 @@ export class Runner {
     return isCommit && this.#recorder.state.pin === undefined;
   }
 
-  /** See `PrimaryGuard.confirm`. */
-  #confirmPrimary({ isOnPrimary, primary, entry }: Link): Promise<void> | undefined {
-    return isOnPrimary ? this.#context.guard.confirm(primary, entry.isWriter) : undefined;
+  /** See `PrimaryGuard.confirm` and `Link.proven`. */
+  #confirmMember(link: Link): Promise<void> | undefined {
+    if (link.isOnPrimary) return this.#context.guard.confirm(link.primary, link.entry.isWriter);
+    return link.proof && link.proven();
   }
 
   #expectOk(link: Link, command: Command): void {
@@ -289,7 +290,7 @@ export class Runner {
   #sink(link: Link, digest?: Digest): Sink {
     return async (packets, reports) => {
       if (link.entry.isWriter) this.#context.guard.expect(link.primary, performance.now());
-      const unconfirmed = this.#confirmPrimary(link);
+      const unconfirmed = this.#confirmMember(link);
       if (unconfirmed !== undefined) await unconfirmed;
       this.inFlight = 'streaming';
       digest?.add(packets);

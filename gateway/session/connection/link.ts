@@ -50,6 +50,13 @@ export class Link {
    * connected while there was no primary, this field holds a replica.
    */
   readonly primary: Primary;
+  /** The last epoch that the connection has seen. Only one to a replica outlasts its first. */
+  epoch: number;
+  /**
+   * Defined from a change of the primary until this connection's replica is proven to have no
+   * discarded write. Resolves to whether it is.
+   */
+  proof: Promise<boolean> | undefined;
   /** Counts the commits under the connection's present GTID tag: its own, or a shared one. */
   commits: CommitCount;
   /** The count under the last earlier tag with which this connection has committed. */
@@ -78,6 +85,7 @@ export class Link {
     this.backend = backend;
     this.entry = entry;
     this.primary = primary;
+    this.epoch = entry.epoch;
     this.commits = new CommitCount(entry, entry.commits);
   }
 
@@ -85,6 +93,14 @@ export class Link {
     return (
       !isOutageReplica(this.primary) && this.backend.member.name === this.primary.pool.member.name
     );
+  }
+
+  /**
+   * Waits until the client may get what a replica has returned. See {@link proof}.
+   * @throws ConnectionLost if it never may
+   */
+  async proven(): Promise<void> {
+    while (this.proof !== undefined) if (!(await this.proof)) throw new ConnectionLost();
   }
 
   /** Records a switch to another GTID tag. */

@@ -1,4 +1,5 @@
 import type { Forecast } from '../../../common/deployment/sessions-api.ts';
+import type { Primary } from '../../../common/mysql-client/topology/topology.ts';
 import type { Recovery } from '../../decide/failover/recovery.ts';
 import { SessionEnded } from '../../errors.ts';
 import type { Detached } from '../../failover/detached.ts';
@@ -15,6 +16,7 @@ import { TagLoan } from '../connection/tag-loan.ts';
 import type { Context } from '../context.ts';
 import type { SessionState } from '../state/state.ts';
 import { Recorder } from '../transaction/recorder.ts';
+import { enterEpoch } from './epoch.ts';
 import { forecastOf } from './forecast.ts';
 import { changeMember } from './read-member.ts';
 import { isLoss, SessionTransfer } from './transfer.ts';
@@ -184,12 +186,9 @@ export class RecoveryCoordinator {
     this.#isAwaited = false;
   }
 
-  /**
-   * Closes the session's connection to its member if the connection predates the promotion numbered
-   * `epoch`. A frozen or isolated old primary would never close the connection itself.
-   */
-  leaveBefore(epoch: number): void {
-    if (this.link.entry.epoch < epoch) this.link.abandon();
+  /** See {@link enterEpoch}. */
+  follow(primary: Primary): void {
+    enterEpoch(this.#context, this.link, primary);
   }
 
   /**

@@ -66,6 +66,10 @@ class TopologyModel implements Topology {
     return this.#primary === undefined ? [] : this.#replicas;
   }
 
+  poolOf(): undefined {
+    return undefined;
+  }
+
   lastResort(): readonly MemberPool[] {
     return this.#replicas;
   }
