@@ -51,6 +51,11 @@ export const MEMBER_LOCK = 'holdfast.operator';
 export const CLONE_LOCK = 'holdfast.clone';
 /** The named lock that the operator takes on the primary to make the gateways drain. */
 export const SWITCHOVER_LOCK = 'holdfast.switchover';
+/**
+ * The prefix of the named lock with which the operator marks a session that it kills for blocking an
+ * applier. The rest of the name is the session's connection ID.
+ */
+export const EVICTED_LOCK = 'holdfast.evicted.';
 export const GATEWAY_LOCK_PREFIX = 'holdfast.gateway.';
 /** The named lock that a gateway holds on the primary until it has drained. */
 export const gatewayLock = (index: number): string => GATEWAY_LOCK_PREFIX + index;

@@ -71,6 +71,9 @@ export const EVENT_CODES = {
   MEMBER_RESPONDS: info('That member responds again.'),
   WRITES_BLOCKED: warning('A lock, a limit or the disk blocks writes on the primary.'),
   APPLIER_BLOCKED: warning('A lock or the disk blocks the applier thread of a replica.'),
+  SESSIONS_EVICTED: warning(
+    "Client sessions were killed because they blocked a replica's applier.",
+  ),
   VOLUME_LOW: warning(
     "Purging cannot free enough of a member's volume. The text says what uses it.",
   ),

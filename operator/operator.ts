@@ -24,6 +24,7 @@ import { comparisonView } from './compare/view.ts';
 import { Diagnostics } from './diagnose/diagnostics.ts';
 import { killCommand } from './diagnose/kill.ts';
 import { locksCommand } from './diagnose/locks.ts';
+import { Evictor } from './evict/evictor.ts';
 import { ExpiryMonitor } from './expiry/monitor.ts';
 import { accountPasswords, type Source } from './expiry/sources.ts';
 import { OperatorHistory, type HistoryAccess } from './history/history.ts';
@@ -144,6 +145,7 @@ export function startOperator({ name, host, log, warmUpSeconds = 0 }: OperatorOp
   context.warmth.start(platform.members, { ...access, warmUpSeconds, hasSpace, signal });
   comparer.start(signal);
   new LostGateways(context).start(access, signal);
+  for (const member of platform.members) new Evictor(context, member).start(access, signal);
   void expiry.run(CLOCK, signal);
   context.watch.start();
   const operator: Operator = {

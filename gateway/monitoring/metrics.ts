@@ -5,8 +5,8 @@ const PREFIX = 'holdfast_gateway_';
 
 const OUTCOMES: readonly Recovery['kind'][] = ['resume', 'replay', 'committed', 'abort', 'close'];
 
-const ABORT_REASONS = ['replay_differed', 'not_replayable', 'replay_late'] as const;
-/** Why a failover ended a transaction. */
+const ABORT_REASONS = ['replay_differed', 'not_replayable', 'replay_late', 'evicted'] as const;
+/** Why the gateway ended a transaction. */
 export type AbortReason = (typeof ABORT_REASONS)[number];
 
 /**
@@ -78,7 +78,7 @@ export function createMetrics(): GatewayMetrics {
       OUTCOMES,
     ),
     abortedTransactions: labeled(
-      named('aborted_transactions_total', 'Transactions that a failover ended with error 1213'),
+      named('aborted_transactions_total', 'Transactions that the gateway ended with error 1213'),
       'reason',
       ABORT_REASONS,
     ),

@@ -367,8 +367,8 @@ test("a cursor opened through the gateway's read-only port stays usable when its
   let other = await bed.connect({ port: bed.readPort });
   const isThere = async () => (await value(other, 'SELECT @@port')) === replica.port;
   while (!(await isThere())) other = await bed.connect({ port: bed.readPort });
-  using root = await replica.connectAsRoot();
-  await root.query('LOCK TABLES shop.counter READ');
+  using blocker = await replica.connect('operator');
+  await blocker.query('LOCK TABLES shop.counter READ');
   await session(WRITE);
   await waitFor('another reader to leave', async () => !(await isThere()));
   assert.ok((await reader.run(fetchRows(1)))[0]?.startsWith('\0\0\u0002\0\0\0 |'));

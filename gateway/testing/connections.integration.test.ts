@@ -387,14 +387,14 @@ slowTest(
     // Wait until the last commit is older than the staleness limit.
     await sleep(3000);
     const reader = await bed.connect({ port: bed.readPort });
-    const root = await run(await replica.connectAsRoot(), 'LOCK TABLES shop.lagging READ');
+    const blocker = await run(await replica.connect('operator'), 'LOCK TABLES shop.lagging READ');
     await bed.asRoot('INSERT INTO shop.lagging VALUES ()');
     const read = waitFor(
       'the row',
       async () => (await value(reader, 'SELECT id FROM lagging')) === 1,
     );
     await untilHeld();
-    root.destroy();
+    blocker.destroy();
     await read;
   },
 );

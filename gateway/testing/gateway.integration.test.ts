@@ -173,13 +173,13 @@ test('the read port connects to a replica, switches to another member when that 
   await assert.rejects(reader.query('DELETE FROM item'), { errno: 1290 });
   // The read port must accept UNLOCK TABLES, because mysqldump sends it.
   await reader.query('UNLOCK TABLES');
-  const root = await (
+  const blocker = await (
     bed.cluster.members.find((one) => one.port === Number(port)) ?? assert.fail()
-  ).connectAsRoot();
-  await root.query('LOCK TABLES shop.note READ');
+  ).connect('operator');
+  await blocker.query('LOCK TABLES shop.note READ');
   await session("INSERT INTO note (name) VALUES ('late')");
   await waitFor('the row', async () => (await value(reader, 'SELECT COUNT(*) FROM note')) === 1);
-  root.destroy();
+  blocker.destroy();
 });
 
 /**

@@ -500,17 +500,17 @@ test('a read-port session that holds a named lock waits for its lagging replica 
     "DO GET_LOCK('stays', 0)",
   );
   const port = await value(reader, 'SELECT @port');
-  const root = await (
+  const blocker = await (
     bed.cluster.members.find((one) => one.port === port) ?? assert.fail()
-  ).connectAsRoot();
+  ).connect('operator');
   const untilHeld = await watchHolds();
-  await root.query('LOCK TABLES shop.a READ');
+  await blocker.query('LOCK TABLES shop.a READ');
   await session('INSERT INTO a VALUES (7)');
   const read = (async () => {
     while ((await value(reader, 'SELECT COUNT(*) FROM a WHERE id = 7')) === 0) await sleep(20);
   })();
   await untilHeld();
-  root.destroy();
+  blocker.destroy();
   await read;
   assert.equal(await value(reader, 'SELECT @port = @@port'), 1);
 });

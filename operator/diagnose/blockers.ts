@@ -165,7 +165,8 @@ export function some(names: readonly string[]): string {
   return `${distinct.slice(0, 3).join(', ')}${more}`;
 }
 
-const accountOf = ({ user, host }: SessionInfo): string =>
+/** Such as `app@10.0.0.7`. */
+export const accountOf = ({ user, host }: SessionInfo): string =>
   printable(`${user}@${host.replace(/:\d+$/, '')}`);
 
 /** Describes a session: `session 42 (app@10.0.0.7, idle for 12 s, in a transaction for 15 s)`. */

@@ -35,6 +35,7 @@ export interface Transaction {
   readonly session: number;
   readonly seconds: number;
   readonly rowsModified: number;
+  readonly rowsLocked: number;
 }
 
 /**

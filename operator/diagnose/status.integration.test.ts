@@ -7,6 +7,7 @@ import type { Connection } from 'mysql2/promise';
 import { takeDown, waitUntilHealthy } from '../../testing/harness/cluster.ts';
 import { untilState } from '../../testing/harness/replication.ts';
 import { errantPromiserOf } from '../mysql/status/status.ts';
+import { suspendEviction } from '../testing/eviction.ts';
 import { cluster, operator } from '../testing/shared-cluster.ts';
 import { clientOf } from '../testing/status.ts';
 import type { MemberView, OperatorView } from '../view.ts';
@@ -295,7 +296,8 @@ test('a replica with a stopped receiver thread shows no lag until the primary co
   await client.statusWhen('lag', (status) => (memberIn(status, replica).lagSeconds ?? 0) > 1);
 });
 
-test('the status shows the lag of a replica whose applier is blocked, and names the blocking session', async () => {
+test('the status shows the lag of a replica whose applier is blocked, and names the blocking session', async (t) => {
+  suspendEviction(t);
   const [replica = '', other = ''] = replicas;
   const { threadId: session } = await root(replica, 'LOCK TABLES note READ');
   await app('ALTER TABLE note ADD INDEX by_text (text)');

@@ -85,6 +85,7 @@ const TRANSACTIONS = list(
     // INNODB_TRX reports times in the system time zone, so convert NOW() to that zone.
     seconds: "TIMESTAMPDIFF(SECOND, trx_started, CONVERT_TZ(NOW(), @@time_zone, 'SYSTEM'))",
     rowsModified: 'trx_rows_modified',
+    rowsLocked: 'trx_rows_locked',
   },
   'information_schema.innodb_trx',
 );
@@ -99,6 +100,7 @@ const WAITING_TRANSACTIONS = list(
     session: 'PROCESSLIST_ID',
     seconds: 'COALESCE(PROCESSLIST_TIME, 0)',
     rowsModified: '0',
+    rowsLocked: '0',
   },
   `(SELECT REQUESTING_ENGINE_TRANSACTION_ID AS id, REQUESTING_THREAD_ID AS THREAD_ID
     FROM performance_schema.data_lock_waits
@@ -134,12 +136,15 @@ const activityWith = (locks: string, transactions: string): string =>
     ),
     transactions,
     // Keep one row per waiting session, which is enough to find the head of a lock queue. MySQL
-    // reports n² / 2 rows when n sessions wait for one row lock.
+    // reports n² / 2 rows when n sessions wait for one row lock. An applier keeps all its rows,
+    // because each holder of a shared lock blocks it.
     rowLockWaits: list(
       { waiter: 'CAST(waiter AS CHAR)', holder: 'CAST(holder AS CHAR)' },
       `(
     SELECT REQUESTING_ENGINE_TRANSACTION_ID AS waiter, MIN(BLOCKING_ENGINE_TRANSACTION_ID) AS holder
-    FROM performance_schema.data_lock_waits GROUP BY waiter) waits`,
+    FROM performance_schema.data_lock_waits GROUP BY waiter, IF(REQUESTING_THREAD_ID IN (
+      SELECT THREAD_ID FROM performance_schema.replication_applier_status_by_worker
+    ), BLOCKING_ENGINE_TRANSACTION_ID, 0)) waits`,
     ),
   } satisfies Record<keyof Activity, string>)} AS sample`;
 

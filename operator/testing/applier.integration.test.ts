@@ -78,8 +78,9 @@ test(
       "INSERT INTO holdfast.wide VALUES (1000, 'x')",
     );
     await sameEverywhere(cluster.members);
-    using reader = await replica.connectAsRoot();
-    await reader.query('BEGIN; SELECT * FROM holdfast.wide WHERE id = 1000 FOR SHARE');
+    using reader = await replica.connect('operator');
+    await reader.query('BEGIN');
+    await reader.query('SELECT * FROM holdfast.wide WHERE id = 1000 FOR SHARE');
     const rows = Array.from({ length: 50 }, (_, id) => `(${id}, REPEAT('x', 1000))`);
     await primary().run(
       `INSERT INTO holdfast.wide VALUES ${rows.join()}`,

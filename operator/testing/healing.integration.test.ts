@@ -18,6 +18,7 @@ import {
 } from '../../testing/harness/cluster.ts';
 import { value } from '../../testing/harness/replication.ts';
 import type { TestMember } from '../../testing/harness/servers.ts';
+import { suspendEviction } from './eviction.ts';
 import { hangCommits } from './hung-commits.ts';
 import { readKeptBinlogs } from './kept-binlogs.ts';
 import { clientOf, rowsOn, sameEverywhere, startLoad, write } from './load.ts';
@@ -223,7 +224,8 @@ test('a client keeps polling a restarted old primary, which may be elected', LIM
 test(
   "a failover disconnects readers whose row locks block a replica's applier",
   LIMIT,
-  async () => {
+  async (t) => {
+    suspendEviction(t);
     const blockers = await Promise.all(replicas().map((one) => clientOf(one)));
     for (const blocker of blockers) {
       await blocker.query('BEGIN');

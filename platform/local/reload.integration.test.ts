@@ -2,11 +2,14 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { USERS } from '../../common/names.ts';
+import { connectSql } from '../../drills/harness/sql.ts';
 import { startLoad } from '../../service/testing/load.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { TestStack } from '../../testing/harness/test-stack.ts';
 import { whyNotHealthy } from '../maintenance/health.ts';
-import { portsFrom } from './stack/layout.ts';
+import { readSecrets } from './stack/data-directory.ts';
+import { pathsIn, portsFrom } from './stack/layout.ts';
 
 const directory = temporaryDirectory('holdfast-reload-');
 const file = join(directory, 'holdfast.yaml');
@@ -115,9 +118,14 @@ test('a changed nginx setting is applied without restarting nginx', async () => 
 test('holdfast reload can change gateway.flowControlSeconds even while a replica lags', async () => {
   const running = await pids();
   {
-    using replica = await stack.connect(
-      (await stack.primary()) === 'mysql-0' ? 'mysql-1' : 'mysql-0',
-    );
+    // The operator would kill any other account's session for blocking the applier.
+    using replica = await connectSql({
+      host: '127.0.0.1',
+      port: portsFrom(config.basePort).mysqlAdmin((await stack.primary()) === 'mysql-0' ? 1 : 0),
+      user: USERS.operator,
+      password: readSecrets(pathsIn(data).secrets).mysql.operator,
+      allowPublicKeyRetrieval: true,
+    });
     await replica.query('LOCK TABLES holdfast.property READ');
     await stack.query("INSERT INTO holdfast.property (address) VALUES ('lagging')");
     await stack.until('replication lag', ({ operator }) =>

@@ -41,7 +41,13 @@ function queue(last: number): Activity {
   return {
     sessions: threads.map((id) => ({ id, ...common })),
     locks: [],
-    transactions: threads.map((id) => ({ id: `${id}`, session: id, seconds: 9, rowsModified: 0 })),
+    transactions: threads.map((id) => ({
+      id: `${id}`,
+      session: id,
+      seconds: 9,
+      rowsModified: 0,
+      rowsLocked: 1,
+    })),
     rowLockWaits: threads.slice(1).map((id) => ({ waiter: `${id}`, holder: '1' })),
   };
 }

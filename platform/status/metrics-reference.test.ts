@@ -94,7 +94,7 @@ ${table(gatewayMetrics().registry)}
 A session continues with the \`outcome\` \`resume\` (no open transaction), \`committed\` (its commit had succeeded) or
 \`replay\`. Otherwise the \`reason\` names a [limit](gateway.md):
 
-- \`abort\` has \`replay_differed\`, \`not_replayable\` or \`replay_late\`.
+- \`abort\` has \`replay_differed\`, \`not_replayable\`, \`replay_late\`, or \`evicted\` for a read that blocked a replica's applier.
 - \`close\` has \`response_lost\`, \`partial_result\`, \`session_state\`, \`hold_timeout\` or \`member_closed\` (as after \`KILL\`).
 - \`result_lost\` means that a later statement read what the failover had lost. For \`other\`, see the log.
 

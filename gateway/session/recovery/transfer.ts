@@ -2,6 +2,7 @@ import { decideRecovery, type Recovery, type Situation } from '../../decide/fail
 import { ConnectionLost, ServerError, SessionEnded } from '../../errors.ts';
 import type { Place } from '../../failover/replay-order.ts';
 import type { Priority } from '../../login/queue.ts';
+import { wasEvicted } from '../../members/evictions.ts';
 import type { AbortReason } from '../../monitoring/metrics.ts';
 import { CREATE_SCRATCH } from '../../procedures/results.ts';
 import { ERRNO, SESSION_STATUS } from '../../protocol/constants.ts';
@@ -26,6 +27,7 @@ const ABORTS: Readonly<Record<AbortReason, string>> = {
   replay_differed: 'a statement had another result in the replay',
   not_replayable: 'it is too large, or has a statement that cannot be replayed',
   replay_late: 'other sessions were admitted before its replay had regained its locks',
+  evicted: "its locks blocked a replica's applier",
 };
 
 /**
@@ -142,10 +144,8 @@ export class SessionTransfer {
     // reached the new primary.
     this.#decide(old, 0);
     if (!connector.identity.isReadOnly) topology.suspect(old.primary, 'slow');
-    // If the member still serves clients, it closed this connection on purpose, by KILL or
-    // `wait_timeout`. Respect that, and end the session instead of reconnecting.
     else if (!old.isAbandoned && (await connector.isServing(old.backend.member)))
-      throw new SessionEnded('its member has closed the connection', 'member_closed');
+      await this.#acceptClose(old);
 
     const recovery = await connector.open(
       state.schema,
@@ -154,7 +154,7 @@ export class SessionTransfer {
         const kind = this.#decide(old, this.#extraCommits(old, link));
         if (kind === 'replay') barrier.advanced();
         await (old.releasedAt === undefined
-          ? programs.listAfter(old.entry.epoch, link.primary)
+          ? programs.listAfter(old.epoch, link.primary)
           : programs.listSince(old.releasedAt));
         this.#checkPrograms();
         checkUntagged(old, link, this.#interrupted);
@@ -172,6 +172,21 @@ export class SessionTransfer {
     // may have taken a named lock, which cannot move to another member.
     if (recovery === 'committed') this.#decide(old, 0);
     return recovery;
+  }
+
+  /**
+   * Handles a read-only session whose connection a serving member has closed on purpose. After an
+   * eviction, the transaction or statement is aborted, because a replay would take its locks again.
+   * @throws SessionEnded after any other KILL, or `wait_timeout`
+   */
+  async #acceptClose({ backend, started }: Link): Promise<void> {
+    if (!(await wasEvicted(this.#connector.context.topology, backend)))
+      throw new SessionEnded('its member has closed the connection', 'member_closed');
+    const { state, log } = this.#recorder;
+    const running = this.#runner.inFlight === 'nothing' ? undefined : started;
+    if (log.state === 'none' && (running?.reach ?? 'nothing') === 'nothing') return;
+    const hasLocks = log.entries.some((entry) => isOrdered(entry, state));
+    this.#abort('evicted', log.showsOnlyReads && !hasLocks);
   }
 
   /**
@@ -324,6 +339,6 @@ export class SessionTransfer {
       `Rolled back a transaction: ${ABORTS[reason]}`,
     );
     context.metrics.abortedTransactions.inc({ reason });
-    this.aborted.begin(hadOnlyRead);
+    this.aborted.begin(reason, hadOnlyRead);
   }
 }

@@ -1,6 +1,7 @@
 import { stepAfterAbort, type Abort } from '../../decide/failover/abort.ts';
 import type { Reach, Statement } from '../../decide/statements/statement.ts';
 import { SessionEnded } from '../../errors.ts';
+import type { AbortReason } from '../../monitoring/metrics.ts';
 import { ERRNO, HEADER, STATUS } from '../../protocol/constants.ts';
 import type { Packets } from '../../protocol/packets.ts';
 import { signal, type Command } from '../commands/command.ts';
@@ -9,21 +10,25 @@ import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
 import type { Recorder } from './recorder.ts';
 
-const ROLLED_BACK = signal(
-  ERRNO.deadlock,
-  '40001',
-  'The transaction was rolled back by a failover; try restarting transaction',
-);
+const rolledBack = (cause: string): Command =>
+  signal(
+    ERRNO.deadlock,
+    '40001',
+    `The transaction was rolled back ${cause}; try restarting transaction`,
+  );
+const BY_FAILOVER = rolledBack('by a failover');
+const BY_EVICTION = rolledBack('because its locks blocked replication');
 
 /**
- * Handles a client's statements after a failover has rolled back the client's transaction, until
- * the client is certain to know of the rollback.
+ * Handles a client's statements after a failover or an eviction has rolled back the client's
+ * transaction, until the client is certain to know of the rollback.
  */
 export class AbortedTransaction {
   readonly #programs: Context['programs'];
   readonly #runner: Runner;
   readonly #recorder: Recorder;
   #abort: Abort | undefined;
+  #error = BY_FAILOVER;
 
   constructor({ programs }: Context, runner: Runner, recorder: Recorder) {
     this.#programs = programs;
@@ -39,7 +44,8 @@ export class AbortedTransaction {
     return this.#abort?.hasPlaceholder === true;
   }
 
-  begin(hadOnlyRead: boolean): void {
+  begin(reason: AbortReason, hadOnlyRead: boolean): void {
+    this.#error = reason === 'evicted' ? BY_EVICTION : BY_FAILOVER;
     this.#abort = {
       hasPlaceholder: true,
       isReported: this.#abort?.isReported === true,
@@ -82,7 +88,7 @@ export class AbortedTransaction {
       if (step === 'run' || packets.firstByte !== HEADER.error) return packets;
     }
     if (step === 'try' || step === 'refuse') {
-      const packets = await this.#send(link, ROLLED_BACK);
+      const packets = await this.#send(link, this.#error);
       this.#abort = { ...abort, isReported: true };
       return packets;
     }
@@ -95,7 +101,7 @@ export class AbortedTransaction {
     // primary never ran the aborted transaction, and would return OK without that warning. So
     // return error 1213 if the transaction might have done either.
     const succeeds = step === 'end' && !recorder.hasTemporaryTables;
-    const packets = await this.#send(link, succeeds ? command : ROLLED_BACK);
+    const packets = await this.#send(link, succeeds ? command : this.#error);
     const lasts = step === 'report' && link.entry.isWriter;
     this.#abort = lasts ? { ...abort, hasPlaceholder: false, isReported: true } : undefined;
     return packets;
