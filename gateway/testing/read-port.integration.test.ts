@@ -155,6 +155,20 @@ for (const [change, cause] of Object.entries(CHANGES)) {
   });
 }
 
+test('promotes a replica whose readers have used up max_connections', LIMIT, async () => {
+  const both = await replicas();
+  for (const replica of both) for (let count = 0; count < 30; count += 1) await readerOn(replica);
+  for (const replica of both) {
+    const connected = "SHOW GLOBAL STATUS LIKE 'Threads_connected'";
+    const [[, count] = []] = await rows(await bed.connect({ port: replica.port }), connected);
+    await replica.run(`SET GLOBAL max_connections = ${Number(count) - 5}`);
+  }
+  await bed.switchover();
+  await bed.primary();
+  for (const replica of both) await replica.run('SET GLOBAL max_connections = 1000');
+  await session('UPDATE sale SET amount = 0');
+});
+
 test(
   'a new epoch ends the transactions on a replica that has a write that the primary lacks',
   LIMIT,

@@ -36,6 +36,10 @@ export async function promote(
   if (isForced && needsDemotion(status) && (await demote(context, name)) === 'restarted') {
     throw new Error(`${name} had to be restarted before its promotion`);
   }
+  // The last attempt may have failed because readers use up `max_connections`, which keeps the
+  // replicas out. The gateways would move those readers after the promotion anyway.
+  if (!isForced && isFailedPromotion(status) && !status.offline)
+    await closeClients(context, control);
   await dropHalfReceived(context, promotion);
   if (!isForced) await rotateLongBinlog(context, promotion);
   const opened = Promise.withResolvers<boolean>();
@@ -82,6 +86,10 @@ export async function promote(
   }
   if (status.promise?.own !== true) await control.promise(epoch, status.serverUuid);
 }
+
+/** Whether the member was made a source, but no replica has acknowledged its epoch row. */
+const isFailedPromotion = ({ source, row, serverUuid }: MemberStatus): boolean =>
+  source && row?.serverUuid !== serverUuid;
 
 interface NewPrimary extends PromotionMember {
   /** Resolves to true when the new primary accepts clients, or to false if it stays closed. */
