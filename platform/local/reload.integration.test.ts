@@ -8,8 +8,7 @@ import { startLoad } from '../../service/testing/load.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { TestStack } from '../../testing/harness/test-stack.ts';
 import { whyNotHealthy } from '../maintenance/health.ts';
-import { readSecrets } from './stack/data-directory.ts';
-import { pathsIn, portsFrom } from './stack/layout.ts';
+import { portsFrom } from './stack/layout.ts';
 
 const directory = temporaryDirectory('holdfast-reload-');
 const file = join(directory, 'holdfast.yaml');
@@ -123,7 +122,7 @@ test('holdfast reload can change gateway.flowControlSeconds even while a replica
       host: '127.0.0.1',
       port: portsFrom(config.basePort).mysqlAdmin((await stack.primary()) === 'mysql-0' ? 1 : 0),
       user: USERS.operator,
-      password: readSecrets(pathsIn(data).secrets).mysql.operator,
+      password: stack.passwords.operator,
       allowPublicKeyRetrieval: true,
     });
     await replica.query('LOCK TABLES holdfast.property READ');
