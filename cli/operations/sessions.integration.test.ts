@@ -333,10 +333,13 @@ async function predictsFailover(bed: Bed, t: TestContext, idle: number, hasTags 
   const outcomes = await Promise.all(
     connections.map((one) => inFlight.get(one) ?? outcomeOf(one.query('COMMIT'))),
   );
-  assert.deepEqual(
-    outcomes,
-    forecasts.map((one) => one && OUTCOMES[one.outcome]),
-  );
+  const promoted = await members.primary();
+  const expected = connections.map((one) => {
+    const { member, failover } = find(view, one);
+    const isSpared = /only if its replica/.test(failover?.reason ?? '') && member !== promoted;
+    return isSpared ? 'ok' : failover && OUTCOMES[failover.outcome];
+  });
+  assert.deepEqual(outcomes, expected);
   assert.equal(await outcomeOf(differing.query('COMMIT')), 1213);
   assert.equal(await outcomeOf(preparing.execute('SELECT 1')), 'closed');
   stack.disconnect();

@@ -36,7 +36,9 @@ export function forecastOf(
 ): Forecast {
   const transaction = lostWith === undefined ? log.state : 'unreplayable';
   const kind = rehearsed(transfer, 0, transaction);
-  if (kind instanceof SessionEnded) return { outcome: 'close', reason: kind.message, risks: [] };
+  const condition = transfer.link.isOnPrimary ? '' : ' (only if its replica is promoted or fails)';
+  if (kind instanceof SessionEnded)
+    return { outcome: 'close', reason: kind.message + condition, risks: [] };
   const risks = [
     kind === 'replay' && RISKS.replay,
     transfer.mayBeCommitting &&
@@ -48,6 +50,6 @@ export function forecastOf(
     state.dependsOnVersion && RISKS.version,
   ].filter((risk) => risk !== false);
   if (kind !== 'abort') return { outcome: 'continue', reason: null, risks };
-  const reason = `the transaction cannot be replayed: ${lostWith ?? log.obstacle}`;
+  const reason = `the transaction cannot be replayed: ${lostWith ?? log.obstacle}${condition}`;
   return { outcome: 'abort', reason, risks };
 }
