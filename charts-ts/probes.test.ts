@@ -37,6 +37,7 @@ test('every container with a liveness probe may take five minutes to start, and 
     'gateway',
     'keepalived',
     'operator',
+    'reader',
     'sync-proxy',
     'web',
   ]);

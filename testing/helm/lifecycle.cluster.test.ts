@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { Application } from '../kubernetes/fixtures/application.ts';
 import { checkDroppedTable } from '../kubernetes/fixtures/backups.ts';
 import { DEFAULT_BACKUPS } from '../kubernetes/fixtures/installation.ts';
@@ -12,6 +13,7 @@ import { createNamespace, NEEDS_HELM, Release } from './fixtures.ts';
 /* One release, from `helm install` to its reinstallation. */
 
 const LIMIT = { timeout: 900_000 };
+const LONG = { timeoutMs: 300_000 };
 const CONTROLLER = '--selector=app.kubernetes.io/name=holdfast-controller';
 const release = new Release(`holdfast-helm-${randomBytes(2).toString('hex')}`, [DEFAULT_BACKUPS]);
 
@@ -41,7 +43,7 @@ describe('a Helm release', NEEDS_HELM, () => {
     async (t) => {
       const deleted = await release.primary();
       const failures = await application.writeDuring(t, () =>
-        release.run(['delete', 'pod', deleted], { timeoutMs: 300_000 }),
+        release.run(['delete', 'pod', deleted], LONG),
       );
       assert.deepEqual(failures, []);
       const primary = await release.primary();
@@ -73,6 +75,42 @@ describe('a Helm release', NEEDS_HELM, () => {
       async () => event.test(await release.run(['describe', 'holdfast'])),
       1000,
     );
+  });
+
+  slowTest('adds and removes a reader, which follows a failover', LIMIT, async () => {
+    const pods = async () =>
+      (await release.list('pods', 'app.kubernetes.io/name=holdfast'))
+        .filter(({ metadata }) => /^(mysql|gateway)-/.test(metadata.name))
+        .map(({ metadata }) => metadata.uid);
+    await release.waitFor('Degraded=False');
+    const earlier = await pods();
+    await release.deploy('upgrade', { ...values, readers: { replicas: 1 } });
+    await release.waitFor('Ready');
+    assert.deepEqual(await pods(), earlier);
+    const uri = (await release.holdfast('account', 'url', 'shop', '--readers')).trim();
+    const untilCopied = async (name) => {
+      await application.query(`INSERT INTO written (name) VALUES ('${name}')`);
+      const read = `SELECT @@hostname FROM written WHERE name = '${name}'`;
+      await release.until(
+        `The row ${name} on the reader`,
+        async () => isDeepStrictEqual(await application.query(read, { uri }), [['reader-0']]),
+        1000,
+      );
+    };
+    await untilCopied('seeded');
+    await release.run(['delete', 'pod', await release.primary(), 'reader-0'], LONG);
+    await untilCopied('after-failover');
+    assert.equal(
+      await application.query('DELETE FROM written', { uri }),
+      'ER_OPTION_PREVENTS_STATEMENT',
+    );
+    await release.waitFor('Degraded=False');
+    assert.match(await release.holdfast('status'), /^reader-0 +reader /m);
+
+    await release.deploy('upgrade', values);
+    await release.waitFor('Ready');
+    assert.equal(await release.find('statefulSets', 'reader'), undefined);
+    await release.get('persistentVolumeClaims', 'data-reader-0');
   });
 
   slowTest('restores a dropped table with the default settings', LIMIT, () =>
