@@ -1,9 +1,11 @@
 import { join } from 'node:path';
 import { encryptionBy } from '../../common/mysql-client/connections/encryption.ts';
 import { quorum, type MemberAddress } from '../../common/mysql/members.ts';
-import { EPOCH_TABLE, USERS } from '../../common/names.ts';
+import { readMark, type UnloggedMark } from '../../common/mysql/unlogged-mark.ts';
+import { EPOCH_CHANNEL, EPOCH_TABLE, USERS } from '../../common/names.ts';
 import { inspect, type Inspection } from '../backup/members/inspect.ts';
 import { passwordOf, type ReaderConfig } from './config.ts';
+import type { Vintage } from './vintage.ts';
 
 const POLL_MS = 3000;
 const GTID_SET = /^[\w\s:,-]*$/;
@@ -12,7 +14,9 @@ const GTID_SET = /^[\w\s:,-]*$/;
 const STATE = `SELECT epoch, @@global.offline_mode AS isOffline,
   server_uuid = @@global.server_uuid AND NOT @@global.read_only AS isWritable,
   EXISTS (SELECT 1 FROM performance_schema.processlist WHERE USER = '${USERS.replication}'
-    AND COMMAND IN ('clone', 'Binlog Dump GTID')) AS isBusy
+    AND COMMAND IN ('clone', 'Binlog Dump GTID')) AS isBusy, @@global.server_uuid AS uuid,
+  (SELECT SSL_CA_PATH FROM performance_schema.replication_connection_configuration
+    WHERE CHANNEL_NAME = '${EPOCH_CHANNEL}') AS mark
   FROM ${EPOCH_TABLE}`;
 
 /** A member that serves clients. */
@@ -24,7 +28,26 @@ export interface Surveyed {
   readonly isBusy: boolean;
   /** Whether it has all of the transactions that the survey asked for. */
   readonly hasAll: boolean;
+  readonly mark: UnloggedMark;
 }
+
+export interface Comparison {
+  /** Whether every one of the transactions is acknowledged, so that no failover can undo it. */
+  readonly isAcknowledged: boolean;
+  readonly vintage: Vintage;
+}
+
+const primaryIn = (survey: readonly Surveyed[]): Surveyed | undefined =>
+  survey.find(({ isPrimary }) => isPrimary);
+
+export const vintageOf = (survey: readonly Surveyed[]): Vintage => ({
+  generation: primaryIn(survey)?.mark.generation ?? '',
+  differedAt:
+    survey
+      .map(({ mark }) => mark.differedAt ?? '')
+      .toSorted()
+      .at(-1) ?? '',
+});
 
 /** What a reader asks the members. It changes nothing on them. */
 export class Cluster {
@@ -53,18 +76,19 @@ export class Cluster {
     return serving.filter(({ epoch }) => epoch === latest);
   }
 
-  /**
-   * Whether every one of these transactions is acknowledged, so that no failover can undo it.
-   * @returns undefined while there is no primary
-   */
-  async hasAcknowledged(gtids: string): Promise<boolean | undefined> {
-    return (await this.survey(gtids)).find(({ isPrimary }) => isPrimary)?.hasAll;
+  /** Compares transactions with the primary's. Returns undefined while there is no primary. */
+  async compare(gtids: string): Promise<Comparison | undefined> {
+    const survey = await this.survey(gtids);
+    const first = primaryIn(survey);
+    // The member may have been promoted only after it was asked for the transactions.
+    const primary = first?.hasAll === false ? primaryIn(await this.survey(gtids)) : first;
+    if (primary === undefined || primary.epoch !== first?.epoch) return undefined;
+    return { isAcknowledged: primary.hasAll, vintage: vintageOf(survey) };
   }
 
   /** Whether all members serve, so that none of them needs a donor. */
   isComplete(survey: readonly Surveyed[]): boolean {
-    const hasPrimary = survey.some(({ isPrimary }) => isPrimary);
-    return hasPrimary && survey.length === this.#config.members.length;
+    return primaryIn(survey) !== undefined && survey.length === this.#config.members.length;
   }
 
   executedOn(member: MemberAddress): Promise<string> {
@@ -91,6 +115,7 @@ export class Cluster {
           isPrimary: Number(row['isWritable']) === 1,
           isBusy: Number(row['isBusy']) === 1,
           hasAll: Number(has?.['isLate']) === 0,
+          mark: readMark(String(row['mark'] ?? ''), String(row['uuid'])),
         },
       ];
     });

@@ -17,6 +17,7 @@ const observation = fc.record({
   applierError: failure,
   lagSeconds: fc.constantFrom(null, 0, 3600),
   isAcknowledged: fc.constantFrom(true, false, undefined),
+  outdated: fc.constantFrom(undefined, 'lacks kept data'),
   isStarted: fc.boolean(),
   disconnectedMs: fc.constantFrom(0, 60_000),
   hasOldPassword: fc.boolean(),

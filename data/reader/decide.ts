@@ -18,6 +18,8 @@ export interface ReplicationState {
 export interface Observation extends ReplicationState {
   /** Whether the primary has all of the reader's transactions; undefined if that is not known. */
   readonly isAcknowledged: boolean | undefined;
+  /** Why its rows may differ from the members' in a way that no GTID shows. */
+  readonly outdated: string | undefined;
   /** Whether this run of mysqld has begun to replicate, and has not been held since. */
   readonly isStarted: boolean;
   readonly disconnectedMs: number;
@@ -53,6 +55,8 @@ function damageIn(state: ReplicationState): string | undefined {
 
 export function decide(seen: Observation): Decision {
   if (seen.isAcknowledged === false) return { kind: 'hold', reason: ERRANT };
+  if (seen.isAcknowledged && seen.outdated !== undefined)
+    return { kind: 'reseed', reason: seen.outdated };
   if (!seen.isStarted)
     return seen.isAcknowledged
       ? { kind: 'start' }

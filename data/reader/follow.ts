@@ -2,11 +2,13 @@ import { statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ReaderView } from '../../common/config/reader-api.ts';
 import { READER_USER } from '../../common/names.ts';
-import type { Cluster } from './cluster.ts';
+import { memberDirectory } from '../../common/servers/mysql/files.ts';
+import type { Cluster, Comparison } from './cluster.ts';
 import { passwordOf, type ReaderConfig } from './config.ts';
 import { decide, type Decision, type Observation } from './decide.ts';
-import { readExecuted, readReplication, reconnect, startReplication } from './replication.ts';
+import { readReplication, readTransactions, reconnect, startReplication } from './replication.ts';
 import type { Server } from './server.ts';
+import { outdatedBy, readVintage, type Vintage } from './vintage.ts';
 
 const POLL_MS = 1000;
 /** How often a healthy reader compares its transactions with the primary's. */
@@ -25,18 +27,25 @@ export interface Following {
 export class Follower {
   readonly #server: Server;
   readonly #options: Following;
+  readonly #vintage: Vintage;
   /** The password with which the receiver was last started. */
   #password = '';
   #certificateAt: number;
   #connectedAt = performance.now();
   #comparedAt = -Infinity;
-  #isAcknowledged: boolean | undefined;
+  #comparison: Comparison | undefined;
   #isOpen = false;
 
   constructor(server: Server, options: Following) {
     this.#server = server;
     this.#options = options;
     this.#certificateAt = statSync(options.config.certificate).mtimeMs;
+    this.#vintage = readVintage(memberDirectory(options.config.directory).data);
+  }
+
+  /** Whether the primary had all of the reader's transactions when they were last compared. */
+  get isAcknowledged(): boolean {
+    return this.#comparison?.isAcknowledged === true;
   }
 
   /**
@@ -71,14 +80,15 @@ export class Follower {
     const state = await readReplication(this.#server);
     const now = performance.now();
     if (state.isReceiving) this.#connectedAt = now;
-    const isHealthy = state.isReceiving && state.isApplying && this.#isAcknowledged === true;
+    const isHealthy = state.isReceiving && state.isApplying && this.isAcknowledged;
     if (!isHealthy || now - this.#comparedAt > COMPARE_MS) {
-      this.#isAcknowledged = await cluster.hasAcknowledged(await readExecuted(this.#server));
+      this.#comparison = await cluster.compare(await readTransactions(this.#server));
       this.#comparedAt = now;
     }
     return {
       ...state,
-      isAcknowledged: this.#isAcknowledged,
+      isAcknowledged: this.#comparison?.isAcknowledged,
+      outdated: this.#comparison && outdatedBy(this.#vintage, this.#comparison.vintage),
       isStarted: this.#isOpen,
       disconnectedMs: now - this.#connectedAt,
       hasOldPassword: this.#password !== passwordOf(config, READER_USER),

@@ -11,13 +11,17 @@ import { slowTest } from '../../testing/tiers.ts';
 
 const LIMIT = { timeout: 240_000 };
 const SETTINGS = join(temporaryDirectory('holdfast-reader-'), 'holdfast.yaml');
+const MYSQL = { config: { clone_max_data_bandwidth: 200 } };
 let stack: TestStack;
 let shop = '';
 let reports = '';
 let rows = 0;
 
 const configure = (readers: object) =>
-  writeFileSync(SETTINGS, JSON.stringify({ platforms: ['local'], databaseOnly: true, readers }));
+  writeFileSync(
+    SETTINGS,
+    JSON.stringify({ platforms: ['local'], databaseOnly: true, mysql: MYSQL, readers }),
+  );
 const holdfast = (line: string) => stack.output(...line.split(' '));
 const eventually = (what: string, holds) =>
   until({ what, timeoutMs: 120_000, everyMs: 200 }, holds);
@@ -121,6 +125,18 @@ test('a reader whose applier fails is seeded again', LIMIT, async () => {
   assert.notEqual(await onReader('SELECT @@server_uuid'), uuid);
 });
 
+slowTest('a reader gets rows that bypassed the binary log once they are kept', LIMIT, async () => {
+  await stack.healthy();
+  const primary = await stack.primary();
+  {
+    using root = await stack.connect(primary);
+    const insert = `INSERT INTO shop.item (id) VALUES (${(rows += 1)})`;
+    for (const sql of ['SET ROLE ALL', 'SET sql_log_bin = 0', insert]) await root.query(sql);
+  }
+  await eventually('data keep', () => holdfast(`data keep ${primary} --yes`));
+  await replicates();
+});
+
 slowTest('a reader that needs purged binary logs is seeded again', LIMIT, async () => {
   const uuid = await onReader('SELECT @@server_uuid');
   await tamper('STOP REPLICA');
@@ -175,6 +191,11 @@ test(
     await assert.rejects(logIn(reports), { code: 'ECONNREFUSED' });
     const [{ host, port }] = readersFrom(stack.config.basePort, 1);
     await assert.rejects(logIn(reports.replace(/@.*\//, `@${host}:${port}/`)), { errno: 3032 });
+    for (let kills = 0; kills < 3; kills += 1) {
+      process.kill(mysqldPid(), 'SIGKILL');
+      await shows(/^is restarting/);
+      await shows(/^has transactions that the primary lacks/);
+    }
     assert.equal(await onReader('SELECT MIN(id) FROM shop.item'), '-1');
   },
 );

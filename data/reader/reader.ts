@@ -43,15 +43,18 @@ export async function runReader(mysqld: Program, options: Following): Promise<vo
 
   async function serve(): Promise<void> {
     const startedAt = performance.now();
+    let follower: Follower | undefined;
     try {
       await using server = await startServer({ mysqld, directory }, config, signal);
-      need = await new Follower(server, options).run();
+      follower = new Follower(server, options);
+      need = await follower.run();
       showDown(need);
     } catch (error) {
       signal.throwIfAborted();
       const { message } = error as Error;
       failures = performance.now() - startedAt > STABLE_MS ? 1 : failures + 1;
-      if (failures >= MAX_FAILURES) need = `keeps failing (${message})`;
+      // The data is deleted only when the cluster is known to have all of it.
+      if (failures >= MAX_FAILURES && follower?.isAcknowledged) need = `keeps failing (${message})`;
       showDown(need ?? `is restarting, because ${message}`);
     }
     const isRecent = performance.now() - clonedAt < CLONE_PAUSE_MS.longest;

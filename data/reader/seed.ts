@@ -8,7 +8,8 @@ import type { MemberAddress } from '../../common/mysql/members.ts';
 import type { MemberDirectory } from '../../common/servers/mysql/files.ts';
 import { run, type Program } from '../../common/system/run.ts';
 import { cloneMember } from '../backup/members/clone-member.ts';
-import type { Cluster } from './cluster.ts';
+import { vintageOf, type Cluster, type Surveyed } from './cluster.ts';
+import { writeVintage, type Vintage } from './vintage.ts';
 
 /** With jitter, so that readers that start together do not choose the same moment. */
 const DONOR_POLL_MS = [500, 2000] as const;
@@ -22,15 +23,26 @@ export interface Seeding {
   readonly signal: AbortSignal;
 }
 
+/** Whether all members serve, and replication explains all of their data. */
+const isSettled = (cluster: Cluster, survey: readonly Surveyed[]): boolean =>
+  cluster.isComplete(survey) &&
+  survey.every(
+    ({ mark }) => mark.state === 'none' && mark.generation === vintageOf(survey).generation,
+  );
+
 /** Waits for a replica that neither a member nor a backup needs. */
-async function spareReplica({ cluster, report, signal }: Seeding): Promise<MemberAddress> {
+async function spareReplica({
+  cluster,
+  report,
+  signal,
+}: Seeding): Promise<[MemberAddress, Vintage]> {
   for (;;) {
     await sleep(between(DONOR_POLL_MS), undefined, { signal });
     const survey = await cluster.survey();
     const spare = survey.find(({ isPrimary, isBusy }) => !isPrimary && !isBusy);
-    if (!cluster.isComplete(survey)) report('waiting until all members are healthy');
+    if (!isSettled(cluster, survey)) report('waiting until all members are healthy');
     else if (spare === undefined) report('waiting for another clone to finish');
-    else return spare.member;
+    else return [spare.member, vintageOf(survey)];
   }
 }
 
@@ -41,21 +53,23 @@ async function spareReplica({ cluster, report, signal }: Seeding): Promise<Membe
  */
 export async function seed(seeding: Seeding): Promise<string> {
   const { mysqld, directory, cluster, report, signal } = seeding;
-  const donor = await spareReplica(seeding);
+  const [donor, vintage] = await spareReplica(seeding);
   const scratch = join(directory.root, 'seed');
   const clear = (): Promise<void> => rm(scratch, { recursive: true, force: true, maxRetries: 3 });
   await clear();
   // The rename is atomic, so an interruption leaves no partly deleted data directory.
   if (existsSync(directory.data)) await rename(directory.data, scratch).then(clear);
   try {
-    const isSpare = async (): Promise<boolean> => cluster.isComplete(await cluster.survey());
+    const isSpare = async (): Promise<boolean> => isSettled(cluster, await cluster.survey());
     const cloning = { mysqld, access: cluster.access, directory: scratch, isSpare, report, signal };
     const copy = await cloneMember(cloning, donor);
     const gtids = await cluster.executedOn(donor);
     await until(
       { what: `Checking the clone of ${donor.name}`, timeoutMs: ACKNOWLEDGED_MS, signal },
-      () => cluster.hasAcknowledged(gtids),
+      async () => (await cluster.compare(gtids))?.isAcknowledged,
     );
+    if (!(await isSpare())) throw new Error('A member became unhealthy meanwhile.');
+    writeVintage(copy, vintage);
     await run(['sync', '-f', copy]);
     await rename(copy, directory.data);
     return donor.name;

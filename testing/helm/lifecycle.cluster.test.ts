@@ -110,7 +110,7 @@ describe('a Helm release', NEEDS_HELM, () => {
     await release.deploy('upgrade', values);
     await release.waitFor('Ready');
     assert.equal(await release.find('statefulSets', 'reader'), undefined);
-    await release.get('persistentVolumeClaims', 'data-reader-0');
+    await release.run(['get', 'pvc', 'data-reader-0']);
   });
 
   slowTest('restores a dropped table with the default settings', LIMIT, () =>

@@ -185,6 +185,8 @@ const DISPOSABLE = `
 gtid_mode = ON
 enforce_gtid_consistency = ON
 disable_log_bin
+# mysql.config may set variables of this plugin.
+plugin_load_add = mysql_clone.so
 relay_log = relay
 relay_log_recovery = ON
 replica_preserve_commit_order = ON
