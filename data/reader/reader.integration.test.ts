@@ -78,7 +78,10 @@ test('a reader is added by its setting, and serves an account read-only', LIMIT,
   using owner = await logIn(shop.replace(/:\d+\//, `:${new URL(reports).port}/`));
   assert.equal(await outcomeOf(owner.query('DELETE FROM item')), 1290);
   await stack.healthy();
-  assert.match(await holdfast('status'), /^reader-0 +reader +running .* \d\.0 s /m);
+  // A reader samples its lag each second, and has no sample when it begins to serve.
+  await eventually('the lag in the status', async () =>
+    /^reader-0 +reader +running .* \d\.0 s /m.test(await holdfast('status')),
+  );
 });
 
 test(
@@ -192,8 +195,9 @@ test(
     const [{ host, port }] = readersFrom(stack.config.basePort, 1);
     await assert.rejects(logIn(reports.replace(/@.*\//, `@${host}:${port}/`)), { errno: 3032 });
     for (let kills = 0; kills < 3; kills += 1) {
-      process.kill(mysqldPid(), 'SIGKILL');
-      await shows(/^is restarting/);
+      const pid = mysqldPid();
+      process.kill(pid, 'SIGKILL');
+      await eventually('a new mysqld', async () => ![0, pid].includes(mysqldPid()));
       await shows(/^has transactions that the primary lacks/);
     }
     assert.equal(await onReader('SELECT MIN(id) FROM shop.item'), '-1');
