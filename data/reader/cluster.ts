@@ -115,7 +115,7 @@ export class Cluster {
           isPrimary: Number(row['isWritable']) === 1,
           isBusy: Number(row['isBusy']) === 1,
           hasAll: Number(has?.['isLate']) === 0,
-          mark: readMark(String(row['mark'] ?? ''), String(row['uuid'])),
+          mark: readMark((row['mark'] as string | null) ?? '', String(row['uuid'])),
         },
       ];
     });
