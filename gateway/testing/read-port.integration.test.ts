@@ -18,6 +18,8 @@ before(async () => {
   await session(
     'CREATE TABLE sale (id INT PRIMARY KEY, amount INT)',
     'CREATE TABLE other (id INT PRIMARY KEY)',
+    'CREATE TABLE item (id INT PRIMARY KEY)',
+    'INSERT INTO item VALUES (1)',
     `INSERT INTO sale VALUES ${Array.from({ length: ANALYSTS }, (_, id) => `(${id}, 0)`).join()}`,
   );
 });
@@ -98,12 +100,33 @@ for (const write of ['ALTER TABLE sale DROP note', 'FLUSH TABLES shop.sale']) {
     const slow = 'SELECT SLEEP(600) FROM sale LIMIT 1';
     const outcome = outcomeOf(reader.query(slow));
     await untilRunning(await bed.connect({ port: replica.port }), slow);
+    const bystander = await readerOn(replica);
+    const thread = await value(bystander, 'SELECT CONNECTION_ID()');
+    const gate = await bed.connect({ port: replica.port });
+    await gate.query("DO GET_LOCK('gate', 0)");
+    const unrelated = "SELECT GET_LOCK('gate', 600), RELEASE_LOCK('gate') FROM item";
+    const unharmed = outcomeOf(bystander.query(unrelated));
+    await untilRunning(gate, unrelated);
     await bed.asRoot(`USE shop; ${write}`);
     await replicate('UPDATE sale SET amount = amount + 1');
     assert.equal(await outcome, 1213);
     assert.equal(await outcomeOf(reader.query(COUNT)), 'ok');
+    await gate.end();
+    assert.equal(await unharmed, 'ok');
+    assert.equal(await value(bystander, 'SELECT CONNECTION_ID()'), thread);
   });
 }
+
+test('idle sessions that keep a table open during a FLUSH TABLES are closed', LIMIT, async () => {
+  const [first, second] = await replicas();
+  const holders = [
+    await run(await bed.connect({ port: first.port }), 'LOCK TABLES sale READ'),
+    await run(await bed.connect({ port: second.port }), 'HANDLER sale OPEN'),
+  ];
+  await bed.asRoot('FLUSH TABLES shop.sale');
+  await replicate('UPDATE item SET id = id + 1');
+  assert.deepEqual(await outcomesOf(holders, 'DO 0'), new Set(['closed']));
+});
 
 test(
   'direct connections whose table locks or global read lock block an applier are closed',

@@ -12,6 +12,8 @@ export interface Wait {
 
 const WRITES = ['SHARED_WRITE', 'SHARED_WRITE_LOW_PRIO'];
 const UPGRADABLE = ['SHARED_UPGRADABLE', 'SHARED_NO_WRITE', 'SHARED_NO_READ_WRITE'];
+/** The locks of LOCK TABLES … READ and of HANDLER, which keep a table open between statements. */
+const KEPT_OPEN = ['SHARED_READ_ONLY', 'SHARED'];
 
 /** Pairs of metadata lock types that exclude each other. `EXCLUSIVE` excludes all. */
 const EXCLUDES: Readonly<Record<string, readonly string[]>> = {
@@ -72,7 +74,7 @@ function holderOf({ session, type }: MetadataLock, { sessions, transactions }: A
 }
 
 /**
- * Finds the sessions in "Waiting for table flush", and the older statements that block them. MySQL
+ * Finds the sessions in "Waiting for table flush", and the sessions that block them. MySQL
  * does not list these waits as lock waits, and they continue even after the FLUSH TABLES statement
  * is killed.
  */
@@ -89,14 +91,24 @@ function flushWaits({ sessions, locks }: Activity): readonly Wait[] {
         .map(({ id }) => id),
     );
     const own = tables.filter(({ session }) => session === waiter.id);
-    // A waiter without table locks is the FLUSH statement itself, which waits for every table in
-    // use.
-    const isInTheWay = (lock: MetadataLock): boolean =>
-      own.length === 0 || own.some((one) => areRivals(one, lock));
-    return tables
-      .filter((lock) => older.has(lock.session) && isInTheWay(lock))
-      .map((lock) => ({ waiter: waiter.id, holder: lock.session, lock }));
+    const open = tables.filter(
+      ({ session, type }) =>
+        session !== waiter.id && (older.has(session) || KEPT_OPEN.includes(type)),
+    );
+    // A waiter without table locks is the FLUSH statement itself.
+    const inTheWay =
+      own.length === 0
+        ? flushedBy(waiter.sql ?? '', open)
+        : open.filter((lock) => own.some((one) => areRivals(one, lock)));
+    return inTheWay.map((lock) => ({ waiter: waiter.id, holder: lock.session, lock }));
   });
+}
+
+/** The locks on the tables that a FLUSH names. If it names none of them, it waits for all. */
+function flushedBy(sql: string, locks: readonly MetadataLock[]): readonly MetadataLock[] {
+  const words = new Set(sql.split(/[\s,.`]+/));
+  const named = locks.filter(({ name }) => name !== null && words.has(name));
+  return named.length > 0 ? named : locks;
 }
 
 function rowLockWaits({ rowLockWaits: waits, transactions }: Activity): readonly Wait[] {
