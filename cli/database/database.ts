@@ -1,5 +1,6 @@
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import { checkDatabaseName, checkUserName } from '../../common/mysql/database-names.ts';
+import { READER_USER } from '../../common/names.ts';
 import { newSecret } from '../../common/security/secrets.ts';
 import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
@@ -124,10 +125,11 @@ export async function list(given: Options): Promise<number> {
  * revokes the old one with `--discard-old`.
  */
 export async function rotate(given: Options, user: string): Promise<number> {
-  checkUserName(
-    user,
-    "Name an application's account. npx holdfast passwords change rotates holdfast's own.",
-  );
+  if (user !== READER_USER)
+    checkUserName(
+      user,
+      "Name an application's account. npx holdfast passwords change rotates holdfast's own.",
+    );
   const options = installationOf(given);
   using adapters = await adaptersOf(options);
   const shard =

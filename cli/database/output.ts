@@ -53,7 +53,9 @@ export function printTable(table: readonly (readonly string[])[], shards: number
 export function whereStored(options: Options, key: string): string {
   const { target, namespace, copyTo } = options;
   const [kind, name] = ownerOf(key);
-  if (target === 'local') return `${command(options, kind)} url ${name} prints this URL again.`;
+  const endpoint = options.readers === true ? ' --readers' : '';
+  if (target === 'local')
+    return `${command(options, kind)} url ${name}${endpoint} prints this URL again.`;
   const namespaces =
     copyTo === undefined ? `namespace ${namespace}` : `namespaces ${namespace} and ${copyTo}`;
   return `The Secret ${secretNameOf(key)} in the ${namespaces} has this login, as do any other copies.`;

@@ -1,3 +1,5 @@
+import { READER_USER } from '../../common/names.ts';
+
 /* What a reader does about the state of its replication. No I/O. */
 
 interface Failure {
@@ -37,6 +39,9 @@ export type Decision =
 /** A failover or the restart of a gateway interrupts the stream for less than this. */
 const DISCONNECTED_MS = 15_000;
 const ER_SOURCE_FATAL_ERROR_READING_BINLOG = 13_114;
+const ER_ACCESS_DENIED = 1045;
+
+const ROTATE = ` Run holdfast account rotate ${READER_USER}`;
 
 const ERRANT =
   'has transactions that the primary lacks, so it keeps its data and refuses clients. ' +
@@ -72,5 +77,6 @@ export function decide(seen: Observation): Decision {
   const kind = seen.isConnecting && !seen.hasOldPassword ? 'serve' : 'reconnect';
   if (seen.disconnectedMs < DISCONNECTED_MS) return { kind };
   const cause = seen.receiverError?.text.slice(0, 300) ?? 'no response';
-  return { kind, reason: `does not receive transactions from the gateway: ${cause}` };
+  const remedy = seen.receiverError?.errno === ER_ACCESS_DENIED ? ROTATE : '';
+  return { kind, reason: `does not receive transactions from the gateway: ${cause}${remedy}` };
 }

@@ -140,6 +140,27 @@ slowTest('a reader gets rows that bypassed the binary log once they are kept', L
   await replicates();
 });
 
+slowTest(
+  'a reader that cannot log in shows no lag, until its account is rotated',
+  LIMIT,
+  async () => {
+    const reconnect = async () => {
+      for (const gateway of ['gateway-0', 'gateway-1']) stack.signal(gateway, 'SIGKILL');
+      await eventually('a gateway', () => logIn(shop));
+    };
+    await stack.query("ALTER USER holdfast_reader IDENTIFIED BY 'Changed-by-hand-1'");
+    await reconnect();
+    await shows(/Access denied.* Run holdfast account rotate holdfast_reader/);
+    assert.match(
+      await holdfast('status').catch(String),
+      /^reader-0 +reader +running +\d+ +\d+ +- /m,
+    );
+    await holdfast('account rotate holdfast_reader');
+    await holdfast('account rotate holdfast_reader --discard-old');
+    await replicates();
+  },
+);
+
 slowTest('a reader that needs purged binary logs is seeded again', LIMIT, async () => {
   const uuid = await onReader('SELECT @@server_uuid');
   await tamper('STOP REPLICA');

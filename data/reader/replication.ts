@@ -51,13 +51,15 @@ export async function readReplication({ query }: Server): Promise<ReplicationSta
       ? undefined
       : { errno: Number(text(`Last_${thread}_Errno`)), text: text(`Last_${thread}_Error`) };
   const lag = text('Seconds_Behind_Source');
+  const isReceiving = text('Replica_IO_Running') === 'Yes';
   return {
-    isReceiving: text('Replica_IO_Running') === 'Yes',
+    isReceiving,
     isConnecting: text('Replica_IO_Running') === 'Connecting',
     receiverError: failure('IO'),
     isApplying: text('Replica_SQL_Running') === 'Yes',
     applierError: failure('SQL'),
-    lagSeconds: lag === '' ? null : Number(lag),
+    // MySQL reports 0 while the receiver tries to connect.
+    lagSeconds: isReceiving && lag !== '' ? Number(lag) : null,
   };
 }
 
