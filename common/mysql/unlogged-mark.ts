@@ -1,3 +1,4 @@
+import { EPOCH_CHANNEL } from '../names.ts';
 import { isSameLineage } from './lineage.ts';
 
 /*
@@ -55,6 +56,10 @@ export const NO_MARK: UnloggedMark = {
  * over to a clone of the member, because CLONE skips those rows.
  */
 export const FOREIGN_ROWS = 'rows were found in tables that are not InnoDB';
+
+/** A subquery for the text that {@link readMark} parses. */
+export const STORED_MARK = `(SELECT SSL_CA_PATH FROM performance_schema.replication_connection_configuration
+    WHERE CHANNEL_NAME = '${EPOCH_CHANNEL}')`;
 
 const STATES: readonly UnloggedMark['state'][] = ['none', 'held', 'keep', 'discard', 'differs'];
 const SEPARATOR = '|';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { encryptionBy } from '../../common/mysql-client/connections/encryption.ts';
 import { quorum, type MemberAddress } from '../../common/mysql/members.ts';
-import { readMark, type UnloggedMark } from '../../common/mysql/unlogged-mark.ts';
-import { EPOCH_CHANNEL, EPOCH_TABLE, USERS } from '../../common/names.ts';
+import { readMark, STORED_MARK, type UnloggedMark } from '../../common/mysql/unlogged-mark.ts';
+import { EPOCH_TABLE, USERS } from '../../common/names.ts';
 import { inspect, type Inspection } from '../backup/members/inspect.ts';
 import { passwordOf, type ReaderConfig } from './config.ts';
 import type { Vintage } from './vintage.ts';
@@ -15,8 +15,7 @@ const STATE = `SELECT epoch, @@global.offline_mode AS isOffline,
   server_uuid = @@global.server_uuid AND NOT @@global.read_only AS isWritable,
   EXISTS (SELECT 1 FROM performance_schema.processlist WHERE USER = '${USERS.replication}'
     AND COMMAND IN ('clone', 'Binlog Dump GTID')) AS isBusy, @@global.server_uuid AS uuid,
-  (SELECT SSL_CA_PATH FROM performance_schema.replication_connection_configuration
-    WHERE CHANNEL_NAME = '${EPOCH_CHANNEL}') AS mark
+  ${STORED_MARK} AS mark
   FROM ${EPOCH_TABLE}`;
 
 /** A member that serves clients. */

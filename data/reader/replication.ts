@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { formatGtidSet, parseGtidSet, union } from '../../common/gtid/set.ts';
+import { formatGtidSet, parseUnion } from '../../common/gtid/set.ts';
 import { READER_USER } from '../../common/names.ts';
 import type { ReaderConfig } from './config.ts';
 import type { ReplicationState } from './decide.ts';
@@ -68,7 +68,5 @@ export async function readTransactions({ query }: Server): Promise<string> {
   const row = await query('SHOW REPLICA STATUS');
   const own = await query('SELECT @@global.gtid_executed AS executed');
   const received = row?.['Source_User'] === READER_USER ? row['Retrieved_Gtid_Set'] : '';
-  return formatGtidSet(
-    union(parseGtidSet(String(received)), parseGtidSet(String(own?.['executed']))),
-  );
+  return formatGtidSet(parseUnion([String(received), String(own?.['executed'])]));
 }

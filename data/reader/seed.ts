@@ -49,9 +49,8 @@ async function spareReplica({
 /**
  * Replaces a reader's data with a clone of a replica. mysqld must be stopped. The data directory
  * appears only when it is complete, and holds nothing that a failover could undo.
- * @returns the name of the replica
  */
-export async function seed(seeding: Seeding): Promise<string> {
+export async function seed(seeding: Seeding): Promise<void> {
   const { mysqld, directory, cluster, report, signal } = seeding;
   const [donor, vintage] = await spareReplica(seeding);
   const scratch = join(directory.root, 'seed');
@@ -72,7 +71,6 @@ export async function seed(seeding: Seeding): Promise<string> {
     writeVintage(copy, vintage);
     await run(['sync', '-f', copy]);
     await rename(copy, directory.data);
-    return donor.name;
   } finally {
     await clear();
   }

@@ -2,8 +2,8 @@ import { type GtidSet, parseGtidSet } from '../../../common/gtid/set.ts';
 import { type Member, Pool } from '../../../common/mysql-client/connections/connections.ts';
 import type { Encryption } from '../../../common/mysql-client/connections/encryption.ts';
 import type { MemberAddress } from '../../../common/mysql/members.ts';
-import { readMark } from '../../../common/mysql/unlogged-mark.ts';
-import { DATABASE, EPOCH_CHANNEL, EPOCH_TABLE, USERS } from '../../../common/names.ts';
+import { readMark, STORED_MARK } from '../../../common/mysql/unlogged-mark.ts';
+import { DATABASE, EPOCH_TABLE, USERS } from '../../../common/names.ts';
 import { type ReplaySettings, SETTINGS_COLUMNS, settingsIn } from '../restore/replay-settings.ts';
 import { variantOf } from './variant.ts';
 
@@ -44,8 +44,7 @@ const STATE_QUERY = `SELECT @@global.gtid_executed AS executed, @@global.gtid_pu
   server_uuid = @@global.server_uuid AND NOT @@global.read_only AS isPrimary,
   (SELECT SERVICE_STATE FROM performance_schema.replication_connection_status
     WHERE CHANNEL_NAME = '') AS receiver,
-  (SELECT SSL_CA_PATH FROM performance_schema.replication_connection_configuration
-    WHERE CHANNEL_NAME = '${EPOCH_CHANNEL}') AS mark, @@global.server_uuid AS uuid,
+  ${STORED_MARK} AS mark, @@global.server_uuid AS uuid,
   ${SETTINGS_COLUMNS}
   FROM ${EPOCH_TABLE}`;
 
