@@ -1,0 +1,25 @@
+/*
+ * The epoch row names the one site that may accept writes. It is replicated, so both sites read the
+ * same decision from their own members. See docs/internals/sites.md.
+ */
+
+/** The account with which a site clones, follows and polls the other site, through its gateway. */
+export const SITE_USER = 'holdfast_site';
+
+/** The ID of a site that was not created as a standby. */
+export const FIRST_SITE = '';
+
+/** What the column `member` of the epoch row says. */
+export interface Writer {
+  readonly site: string;
+  /** Empty in a handover: the site may write, but has yet to elect its primary. */
+  readonly member: string;
+}
+
+export const formatWriter = ({ site, member }: Writer): string =>
+  site === FIRST_SITE ? member : `${site}/${member}`;
+
+export function parseWriter(text: string): Writer {
+  const slash = text.indexOf('/');
+  return { site: slash < 0 ? FIRST_SITE : text.slice(0, slash), member: text.slice(slash + 1) };
+}
