@@ -40,12 +40,14 @@ function problemOf(shards: readonly TestedShard[]): string | undefined {
   return `reaches no replica that confirms the MySQL primary${which}`;
 }
 
-/** Reads from each shard's primary, with one of the procedures that sessions depend on. */
+/** Reads from each shard's primary or standby, with one of the procedures that sessions depend on. */
 async function read(shards: readonly TestedShard[]): Promise<void> {
   const problem = problemOf(shards);
   if (problem !== undefined) throw new Error(`it ${problem}`);
   for (const { topology } of shards)
-    await topology.primary()?.pool.run(`CALL ${LIST_ACCOUNTS}()`, [], { deadlineMs: READ_MS });
+    await (topology.primary() ?? topology.standbys()[0])?.pool.run(`CALL ${LIST_ACCOUNTS}()`, [], {
+      deadlineMs: READ_MS,
+    });
 }
 
 /** Creates the gateway's self-test routes. */

@@ -18,6 +18,7 @@ import { LoginQueue } from './login/queue.ts';
 import { Continuity } from './members/continuity.ts';
 import { PrimaryGuard } from './members/primary-guard.ts';
 import { FreshReplicas } from './members/replicas.ts';
+import { isStandby } from './members/standby.ts';
 import { FailoverCounts } from './monitoring/failover-counts.ts';
 import type { Context } from './session/context.ts';
 import { Tags } from './tags/tags.ts';
@@ -42,6 +43,7 @@ export interface ShardClient {
   readonly mustReplayIn: (epoch: number) => boolean;
   readonly releaseIfIdle: () => void;
   readonly follow: (primary: Primary) => void;
+  readonly leavePrimary: () => void;
 }
 
 /** One MySQL cluster behind a gateway. A failover affects only the sessions of its own shard. */
@@ -120,6 +122,7 @@ export class Shard {
     topology.onChange(() => {
       const primary = topology.primary();
       if (primary !== undefined) for (const session of this.#sessions) session.follow(primary);
+      if (isStandby(topology)) for (const session of this.#sessions) session.leavePrimary();
       this.context.barrier.followPrimary();
     });
   }

@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { contains } from '../../common/gtid/set.ts';
 import { ConnectionLost, ServerError } from '../errors.ts';
+import { untilChange } from '../members/primary.ts';
+import { sourceOf } from '../members/standby.ts';
 import { ERRNO } from '../protocol/constants.ts';
 import { errorPacket } from '../protocol/packets.ts';
 import { isTransient, type Connector } from '../session/connection/connector.ts';
@@ -66,7 +68,8 @@ export class Relay {
       if (obstacle === KILLED) throw obstacle;
       if (this.#stopped.signal.aborted) throw STOPPING;
       if (performance.now() - this.#servedAt > this.#connector.context.holdMs) throw obstacle;
-      await sleep(obstacle === NO_PRIMARY ? RETRY_MS : SEARCH_MS);
+      if (obstacle === NO_PRIMARY) await untilChange(this.#connector.context.topology, RETRY_MS);
+      else await sleep(SEARCH_MS);
     }
   }
 
@@ -86,14 +89,14 @@ export class Relay {
    */
   async #attempt(): Promise<ServerError | undefined> {
     const { topology } = this.#connector.context;
-    const primary = topology.primary();
+    const primary = sourceOf(topology);
     if (primary === undefined) return NO_PRIMARY;
-    const isComplete = topology.replicas().length >= REPLICAS;
+    using upstream = new Upstream(this.#connector, primary, this.#stopped.signal);
+    const isComplete = upstream.others.length >= REPLICAS;
     const missing = (reason: ServerError): ServerError => {
-      if (isComplete && topology.replicas().length >= REPLICAS) throw reason;
+      if (isComplete && upstream.others.length >= REPLICAS) throw reason;
       return reason;
     };
-    using upstream = new Upstream(this.#connector, primary, this.#stopped.signal);
     await upstream.confirm([]);
     const gtids = this.#progress?.gtids ?? (await precedingGtids(upstream, this.#request));
     if (gtids === undefined) return missing(NO_ORIGIN);

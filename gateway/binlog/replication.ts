@@ -1,9 +1,10 @@
 import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import { ServerError } from '../errors.ts';
-import { STATUS } from '../protocol/constants.ts';
-import { eofPacket, Packets, queryPacket } from '../protocol/packets.ts';
+import { ERRNO, STATUS } from '../protocol/constants.ts';
+import { eofPacket, errorPacket, Packets, queryPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
 import type { RecoveryCoordinator } from '../session/recovery/coordinator.ts';
+import { relayClone } from './clone.ts';
 import { Consumer } from './consumer.ts';
 import { reportedIn, withOrigin, type Reported } from './positions.ts';
 import { preferencesIn, READ_PREFERENCES } from './preferences.ts';
@@ -14,13 +15,20 @@ import { parseRequest } from './request.ts';
 /** Runs a COM_QUERY in the client's session. */
 type Query = (packet: Buffer) => Promise<Packets>;
 
-/** Turns a session into a binary log stream. */
+const NO_DONOR = errorPacket(
+  ERRNO.readOnly,
+  'HY000',
+  "CLONE needs the primary as its donor. Connect to the active site's write port",
+);
+
+/** Turns a session into a binary log stream, or into a connection of a CLONE. */
 export class Replication {
   readonly #coordinator: RecoveryCoordinator;
   readonly #client: Wire;
   readonly #query: Query;
   #reported: Reported | undefined;
   #relay: Relay | undefined;
+  #donor: Wire | undefined;
   #isDraining = false;
 
   constructor(coordinator: RecoveryCoordinator, client: Wire, query: Query) {
@@ -65,12 +73,26 @@ export class Replication {
   }
 
   /**
-   * Ends the binary log stream at the next transaction boundary. A draining gateway normally waits
-   * for each session to become idle, but a session that streams the binary log is never idle.
+   * Serves COM_CLONE, after which a connection runs no SQL.
+   * @throws the same errors as {@link relayClone}
+   */
+  async clone(): Promise<Packets> {
+    await this.#query(queryPacket('ROLLBACK'));
+    const { backend, isOnPrimary } = await this.#coordinator.stop();
+    if (!isOnPrimary) return Packets.of([NO_DONOR]);
+    this.#donor = backend;
+    if (!this.#isDraining) await relayClone(backend, this.#client);
+    return Packets.NONE;
+  }
+
+  /**
+   * Ends a CLONE at once, and a binary log stream at the next transaction boundary. A draining
+   * gateway normally waits for each session to become idle, but these sessions never are.
    */
   drain(): void {
     this.#isDraining = true;
     this.#relay?.drain();
+    this.#donor?.destroy();
   }
 
   async #stream(packet: Buffer): Promise<void> {

@@ -3,11 +3,13 @@ import { MAGIC } from '../../common/binlog/format.ts';
 import type { Gtid } from '../../common/binlog/gtid-event.ts';
 import { GtidTally } from '../../common/binlog/reader.ts';
 import { formatGtidSet, parseGtidSet, type GtidSet } from '../../common/gtid/set.ts';
-import type { Member } from '../../common/mysql-client/connections/connections.ts';
+import type { Member, MemberPool } from '../../common/mysql-client/connections/connections.ts';
 import type { Primary } from '../../common/mysql-client/topology/topology.ts';
 import { ConnectionLost } from '../errors.ts';
 import { Backend } from '../members/backend.ts';
+import { isOutageReplica } from '../members/outage-reads.ts';
 import { isReplaced } from '../members/primary.ts';
+import { isBestStandby, isStillStandby } from '../members/standby.ts';
 import { SESSION_MARK } from '../procedures/marks.ts';
 import { DEFAULT_COLLATION } from '../protocol/handshake.ts';
 import { integer, join } from '../protocol/packets.ts';
@@ -56,7 +58,7 @@ export function dumpFile({ backend }: Source, name: string): void {
  * primary changes. The connections use the client's account, but the client's user variables,
  * server ID and packets are never forwarded. So the client cannot pose as a replica, either to
  * acknowledge a commit or to make MySQL disconnect a real replica. Every method can throw
- * ConnectionLost or ServerError.
+ * ConnectionLost or ServerError. On a standby site, the best standby member takes the primary's place.
  */
 export class Upstream {
   readonly #connector: Connector;
@@ -74,10 +76,17 @@ export class Upstream {
     signal.addEventListener('abort', this.#closeObsolete);
   }
 
+  /** The other members that may have older binary logs. */
+  get others(): readonly MemberPool[] {
+    const { topology } = this.#connector.context;
+    if (!isOutageReplica(this.#primary)) return topology.replicas();
+    return topology.standbys().flatMap(({ pool }) => (pool === this.#primary.pool ? [] : [pool]));
+  }
+
   /** Connects to the first member that satisfies `fits`, starting with the primary. */
   async find(fits: (source: Source) => boolean): Promise<Source | undefined> {
-    const { context, identity } = this.#connector;
-    for (const pool of [this.#primary.pool, ...context.topology.replicas()]) {
+    const { identity } = this.#connector;
+    for (const pool of [this.#primary.pool, ...this.others]) {
       const backend = await this.#connect(pool.member);
       // Tag the connection with the connection ID that the gateway gave the client, so that a KILL
       // of that ID can find this binlog stream.
@@ -109,6 +118,7 @@ export class Upstream {
    * A writable primary adds a transaction to `gtid_executed` only after a replica has acknowledged
    * the transaction. A primary that is demoted, restarted or shutting down also adds unacknowledged
    * commits. So `gtid_executed` is trusted only if `read_only` and `offline_mode` are both off.
+   * On a standby member, every transaction is final.
    */
   async confirm(gtids: readonly Gtid[], source?: Source): Promise<void> {
     const witness = await this.#onPrimary();
@@ -120,7 +130,10 @@ export class Upstream {
         'SELECT @@global.read_only OR @@global.offline_mode',
       ]);
       const [isLate, isClosed] = responses.flatMap(firstRow);
-      if (isClosed !== '0') throw new ConnectionLost();
+      const isTrusted = isOutageReplica(this.#primary)
+        ? await isStillStandby(this.#primary)
+        : isClosed === '0';
+      if (!isTrusted) throw new ConnectionLost();
       if (isLate === '0') return;
       // Stop waiting if the connection to the member that sent these transactions has closed.
       // Otherwise, the wait would never end for an errant transaction, which exists on a replica
@@ -147,8 +160,11 @@ export class Upstream {
    */
   readonly #closeObsolete = (): void => {
     const { topology } = this.#connector.context;
-    const isOver = this.#signal.aborted || isReplaced(topology, this.#primary.epoch);
-    const pools = isOver ? [] : [this.#primary.pool, ...topology.replicas()];
+    // `awaited` must precede the first poll after the primary's loss, which would otherwise be slow.
+    const isObsolete = isOutageReplica(this.#primary)
+      ? !isBestStandby(topology, this.#primary)
+      : topology.standbys('awaited').length > 0 || isReplaced(topology, this.#primary.epoch);
+    const pools = this.#signal.aborted || isObsolete ? [] : [this.#primary.pool, ...this.others];
     for (const backend of this.#backends)
       if (!pools.some(({ member }) => member.name === backend.member.name)) backend.destroy();
   };

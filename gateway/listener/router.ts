@@ -26,7 +26,7 @@ class Accounts {
   /** Reloads the shard's user names. Never rejects. */
   async refresh(): Promise<void> {
     const { topology } = this.shard.context;
-    const primary = topology.primary();
+    const primary = topology.primary() ?? topology.standbys()[0];
     // If there is no primary and no user names are loaded yet, read the names from a replica, so
     // that the gateway can route read-only clients. A replica may lack new accounts, so this read
     // does not advance `listedAt`.

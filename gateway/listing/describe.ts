@@ -54,7 +54,7 @@ function failoverOf({ commands }: Observed, isRefused: boolean | undefined): For
  */
 export function describeSession(session: Observed, isRefused: boolean | undefined): ClientSession {
   const { client, shard, connector, commands, since } = session;
-  const { id, isReadOnly, account } = connector.identity;
+  const { id, isReadOnly, isSite, account } = connector.identity;
   const coordinator = commands?.coordinator;
   // After its connection is lost, the session's ID on that member may belong to another session.
   const backend =
@@ -63,7 +63,7 @@ export function describeSession(session: Observed, isRefused: boolean | undefine
   return {
     shard,
     id,
-    port: isReadOnly ? 'read' : 'write',
+    port: isReadOnly && isSite !== true ? 'read' : 'write',
     client: client.peer,
     user: account.user.toString(),
     database: database === '' ? null : database,

@@ -1,4 +1,5 @@
 import type { Member, MemberPool } from '../../common/mysql-client/connections/connections.ts';
+import { IS_STANDBY } from '../../common/mysql-client/topology/status.ts';
 import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
 import { EPOCH_TABLE } from '../../common/names.ts';
 import { ConnectionLost } from '../errors.ts';
@@ -19,10 +20,10 @@ const READ_AGE = `SELECT e.epoch, e.server_uuid AS serverUuid, 1000 * (UNIX_TIME
     WHERE CHANNEL_NAME = '' AND GTID_SUBSET(RECEIVED_TRANSACTION_SET, @@global.gtid_executed)), 0),
   IFNULL((SELECT MAX(UNIX_TIMESTAMP(LAST_APPLIED_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP))
     FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = ''), 0))) AS ageMs
-FROM ${EPOCH_TABLE} e WHERE e.server_uuid <> @@server_uuid`;
+FROM ${EPOCH_TABLE} e WHERE e.server_uuid <> @@server_uuid OR ${IS_STANDBY}`;
 
 const refuse = (): Promise<never> => Promise.reject(new ConnectionLost('There is no primary'));
-const NO_WRITES: Primary['writes'] = { use: refuse, run: refuse };
+export const NO_WRITES: Primary['writes'] = { use: refuse, run: refuse };
 
 /**
  * Whether a `Primary` object represents a replica that serves reads while there is no primary. Such

@@ -27,6 +27,7 @@ export const COM = {
   setOption: 27,
   fetch: 28,
   resetConnection: 31,
+  clone: 32,
 } as const;
 
 export const CAPABILITY = {

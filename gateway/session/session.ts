@@ -1,7 +1,9 @@
 import { ProtocolError } from '../../common/errors/protocol-error.ts';
 import type { Primary } from '../../common/mysql-client/topology/topology.ts';
+import { SITE_USER } from '../../common/mysql/sites.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../errors.ts';
 import type { Handshake } from '../login/authenticator.ts';
+import { STANDBY } from '../members/standby.ts';
 import { CLIENT_CHOICES, COM, ERRNO } from '../protocol/constants.ts';
 import { parseChangeUser } from '../protocol/handshake.ts';
 import { errorPacket, okPacket } from '../protocol/packets.ts';
@@ -75,6 +77,7 @@ export class GatewaySession {
       while (!this.#isDrained() && !commands.isReleased) {
         this.#idleSince = performance.now();
         commands.sqlPacket = undefined;
+        commands.coordinator.hasSent = false;
         const packet = await client.readCommand(commands.coordinator.link.entry.maxPacketBytes);
         this.#idleSince = undefined;
         this.#busySince = performance.now();
@@ -129,6 +132,12 @@ export class GatewaySession {
     this.#commands?.coordinator.follow(primary);
   }
 
+  /** Closes a connection to the former primary, which a frozen member would never do. */
+  leavePrimary(): void {
+    const link = this.#commands?.coordinator.link;
+    if (link?.isOnPrimary === true) link.abandon();
+  }
+
   /**
    * Closes an idle session's connection to the primary before a switchover, if the session can
    * continue on another member.
@@ -175,14 +184,16 @@ export class GatewaySession {
   }
 
   async #logIn(handshake: Handshake): Promise<Commands> {
-    const { id, isReadOnly } = this.#arrival;
+    const { id, isReadOnly: isReadPort } = this.#arrival;
     const { capabilities, schema } = handshake.request;
     this.#capabilities = capabilities;
     await this.#leave();
     const claim = await this.#inTime(
       this.#gatewayContext.authenticator.claim(this.#client, handshake),
     );
-    const identity = { id, isReadOnly, account: claim.account };
+    const isSite = !isReadPort && claim.account.user.toString() === SITE_USER;
+    const isReadOnly = isReadPort || isSite;
+    const identity = { id, isReadOnly, isSite, account: claim.account };
     const shard = await this.#gatewayContext.router.shardOf(claim.account.user);
     this.#shard?.remove(this);
     this.#shard = shard;
@@ -230,7 +241,8 @@ export class GatewaySession {
 
   /**
    * Reports the error that ends the session. A client that has logged in gets no error packet,
-   * because the client could wrongly conclude that its last statement wrote nothing.
+   * because the client could wrongly conclude that its last statement wrote nothing. The exception
+   * is a standby's refusal of a command that no member has seen.
    */
   #fail(error: unknown): void {
     const { log, metrics } = this.#shard?.context ?? this.#gatewayContext;
@@ -246,6 +258,8 @@ export class GatewaySession {
       });
     if (!isExpected)
       log.error({ connection, stack }, 'Closed a connection after an internal error');
+    else if (error === STANDBY && this.#commands?.coordinator.hasSent === false)
+      this.#client.reply([STANDBY.packet]);
     else if (this.#commands !== undefined) {
       // Log only the error number, because a member's message can quote a statement.
       const reason =

@@ -27,9 +27,10 @@ export const PACE = {
   /**
    * While there is no primary, each replica gets a query that blocks until that replica is
    * promoted. This is the longest that the query waits. Only reads need to learn soon that a replica
-   * follows another member.
+   * follows another member. `switching` applies while a site may be turning into a standby, and
+   * `standby` once it is one.
    */
-  promotion: { reading: 100, otherwise: 250 },
+  promotion: { switching: 40, reading: 100, otherwise: 250, standby: 500 },
   /**
    * Poll interval of a primary that a switchover has closed, until there is a successor. Each
    * refused login costs a TLS handshake.

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type KnownMember, rolesOf } from './roles.ts';
+import { type KnownMember, rolesOf, standbysOf } from './roles.ts';
 import type { Status } from './status.ts';
 
 const primary = (name: string, epoch: number, change: Partial<Status> = {}): KnownMember => {
@@ -88,4 +88,13 @@ test('while there is no primary, reads can go to any member that has recorded th
   const behind = replica('c', 'a', 2);
   const { lastResort } = rolesOf([back, { name: 'b', last: fenced }, behind], 3);
   assert.deepEqual(lastResort, ['a', 'b']);
+});
+
+test("lists standby members by epoch, except those that have missed their site's promotion", () => {
+  const standby = (name: string, epoch: number) => replica(name, 'x', epoch, { isStandby: true });
+  const names = (primaryEpoch: number, ...members: readonly KnownMember[]): readonly string[] =>
+    standbysOf(members, primaryEpoch).map(({ name }) => name);
+  assert.deepEqual(names(3, standby('a', 3), standby('b', 4), silent('c')), ['b', 'a']);
+  assert.deepEqual(names(4, standby('a', 3), silent('b'), silent('c')), []);
+  assert.deepEqual(names(0, standby('a', 3), replica('b', 'c', 4), silent('c')), []);
 });

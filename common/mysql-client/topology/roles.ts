@@ -59,6 +59,23 @@ export function rolesOf(known: readonly KnownMember[], epoch: number): Roles {
 }
 
 /**
+ * The standby members of a site without a primary, highest epoch first. A member that has missed
+ * its site's promotion is left out, so that it cannot make a later failover look like a standby.
+ * @param primaryEpoch the epoch of this site's last known primary
+ */
+export function standbysOf<T extends KnownMember>(
+  known: readonly T[],
+  primaryEpoch: number,
+): readonly (T & RespondingMember)[] {
+  const responded = known.filter((one): one is T & RespondingMember => one.last !== undefined);
+  const others = responded.filter(({ last }) => last.isStandby !== true);
+  const least = Math.max(primaryEpoch, ...others.map(({ last }) => last.epoch.number));
+  return responded
+    .filter(({ last }) => last.isStandby === true && last.epoch.number >= least)
+    .toSorted((a, b) => b.last.epoch.number - a.last.epoch.number);
+}
+
+/**
  * How many members must respond so that at least one of them has the last acknowledged commit. Each
  * promotion is recorded by such a commit, so these responses also reveal any new primary. With N
  * members, an acknowledged commit is on the primary and on ⌊(N−1)/2⌋ replicas.

@@ -1,4 +1,5 @@
-import { EPOCH_TABLE } from '../../names.ts';
+import { SITE_USER } from '../../mysql/sites.ts';
+import { EPOCH_TABLE, FENCED_HOST } from '../../names.ts';
 import type { Pool, Row } from '../connections/connections.ts';
 import type { DriverError } from '../errors.ts';
 
@@ -9,6 +10,8 @@ export interface Status {
   readonly serverUuid: string;
   /** Whether the member has both read_only and offline_mode turned off. */
   readonly writable: boolean;
+  /** See {@link IS_STANDBY}. */
+  readonly isStandby?: boolean;
   /** The member's epoch row: the epoch number and the UUID of that epoch's primary. */
   readonly epoch: { readonly number: number; readonly serverUuid: string };
   /** The member's replication channel, if it has one. */
@@ -25,8 +28,17 @@ export interface Status {
   };
 }
 
+/**
+ * An SQL condition for a standby member: it is online and read-only, and its channel points at
+ * another site, whether or not its receiver runs. All its transactions are final.
+ */
+export const IS_STANDBY = `(@@global.read_only AND NOT @@global.offline_mode AND EXISTS (
+  SELECT 1 FROM performance_schema.replication_connection_configuration
+  WHERE CHANNEL_NAME = '' AND USER = '${SITE_USER}' AND HOST <> '${FENCED_HOST}'))`;
+
 const STATUS_QUERY = `
 SELECT @@server_uuid AS serverUuid, @@global.read_only + @@global.offline_mode AS barred,
+  ${IS_STANDBY} AS isStandby,
   e.epoch AS epoch, e.server_uuid AS epochUuid, c.SOURCE_UUID AS sourceUuid,
   c.SERVICE_STATE = 'ON' AND a.SERVICE_STATE = 'ON' AND NOT EXISTS (
     SELECT 1 FROM performance_schema.replication_applier_status_by_worker w
@@ -92,12 +104,13 @@ export async function waitForPromotion(
 }
 
 function readStatus(row: Row): Status {
-  const { serverUuid, barred, epoch, epochUuid, sourceUuid, works, silentMs } = row;
+  const { serverUuid, barred, isStandby, epoch, epochUuid, sourceUuid, works, silentMs } = row;
   const hasChannel = typeof sourceUuid === 'string' && sourceUuid !== '';
   return {
     answeredAt: performance.now(),
     serverUuid: String(serverUuid),
     writable: Number(barred) === 0,
+    isStandby: Number(isStandby) === 1,
     epoch: { number: Number(epoch), serverUuid: String(epochUuid) },
     ...(hasChannel && {
       channel: {

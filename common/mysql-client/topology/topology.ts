@@ -1,12 +1,14 @@
 import { between, unlessAborted } from '../async.ts';
-import { type MemberPool, Pool, type Target } from '../connections/connections.ts';
+import type { MemberPool, Pool, Target } from '../connections/connections.ts';
 import { ConnectionShare } from '../connections/share.ts';
 import type { Log } from '../log.ts';
-import { Latency } from './latency.ts';
 import { PACE, msUntilTick } from './pace.ts';
 import { Rest } from './rest.ts';
-import { type KnownMember, type Roles, rolesOf } from './roles.ts';
+import { type Roles, rolesOf, standbysOf } from './roles.ts';
 import { type Status, askStatus, waitForPromotion } from './status.ts';
+import { type Watch, watchOf } from './watch.ts';
+
+export { READ_MS } from './watch.ts';
 
 /** The primary as this process last saw it. */
 export interface Primary {
@@ -18,6 +20,9 @@ export interface Primary {
   /** A separate pool for writes, so that hanging writes do not block reads. */
   readonly writes: Pick<Pool, 'use' | 'run'>;
 }
+
+/** A member that replicates from another site, with the contents of its epoch row. */
+export type Standby = Omit<Primary, 'writes'>;
 
 /**
  * The current primary and its replicas. Never goes back to a lower epoch. While only `primary` and
@@ -44,6 +49,11 @@ export interface Topology {
    * primary.
    */
   lastResort(): readonly MemberPool[];
+  /**
+   * The standby members, highest epoch first. Empty unless this site is a standby.
+   * @param need `awaited` speeds up the polls for a moment if there is no primary and no such member
+   */
+  standbys(need?: 'awaited'): readonly Standby[];
   /** The read-only pool of a member in any role, or undefined if there is no such member. */
   poolOf(name: string): MemberPool | undefined;
   /**
@@ -62,14 +72,11 @@ export interface Topology {
    */
   suspect(primary: Primary, symptom: 'slow' | 'failed'): void;
   /**
-   * Calls the listener after each change of the primary or the replicas.
+   * Calls the listener after each change of the primary, the replicas or the standby members.
    * @returns a function that removes the listener
    */
   onChange(listener: () => void): () => void;
 }
-
-/** Timeout for one read, enforced by both the client and the server. */
-export const READ_MS = 2000;
 
 export interface TopologyOptions {
   readonly targets: readonly Target[];
@@ -80,33 +87,6 @@ export interface TopologyOptions {
   readonly log: Log;
   /** Called when a new primary has replaced the previous one. */
   readonly onFailover?: () => void;
-}
-
-interface Watch extends KnownMember {
-  readonly pool: Pool;
-  readonly writes: Pool;
-  /** A dedicated connection for polls, so that a busy pool does not delay them. */
-  readonly probe: Pool;
-  readonly latency: Latency;
-  last?: Status;
-  /** Cuts short the delay before the next poll. */
-  wake: () => void;
-  /** When a statement last failed on this member. Polls that began earlier are discarded. */
-  doubtedAt: number;
-  /** The error message of the last poll, or empty if it succeeded. */
-  problem: string;
-  /** At the last poll, the port was closed, or this was the only member in offline mode. */
-  isRefused: boolean;
-  /** When the pools were last resized to this client's share of `max_connections`. */
-  sharedAt: number;
-  /** At the last poll, this was the only member in offline mode. */
-  isDemoted: boolean;
-  /** The port was closed after the last successful poll, so the member has restarted. */
-  wasDown: boolean;
-  /** The next poll is put off because the topology rests, so `last` may be stale. */
-  isResting: boolean;
-  /** When a connection for writes was last opened or checked ahead of a promotion. */
-  sparedAt: number;
 }
 
 const now = (): number => performance.now();
@@ -123,6 +103,9 @@ export class WatchedTopology implements Topology {
   readonly #rest = new Rest();
   #roles: Roles = { epoch: 0, currentUntil: -Infinity, replicas: [], lastResort: [] };
   #primary: Primary | undefined;
+  #standbys: readonly Standby[] = [];
+  /** Until then, members are expected to become standby members, or to apply a site's last commit. */
+  #switchingUntil = 0;
   #lastEpoch: number | undefined;
   /** When the highest epoch was first seen. */
   #epochAt = 0;
@@ -140,7 +123,9 @@ export class WatchedTopology implements Topology {
   /** Starts polling immediately. */
   constructor(options: TopologyOptions) {
     this.#options = options;
-    this.#watches = options.targets.map((target) => this.#watch(target));
+    this.#watches = options.targets.map((target) =>
+      watchOf(target, options.poolSize, (watch) => this.#lost(watch)),
+    );
     this.#loops = this.#watches.map((watch) => this.#loop(watch));
   }
 
@@ -191,6 +176,12 @@ export class WatchedTopology implements Topology {
     return this.#poolsOf(this.#roles.lastResort);
   }
 
+  standbys(need?: 'awaited'): readonly Standby[] {
+    if (need === 'awaited' && this.#primary === undefined && this.#standbys.length === 0)
+      this.#switchingUntil = now() + PACE.suspicion;
+    return this.#standbys;
+  }
+
   poolOf(name: string): MemberPool | undefined {
     return this.#poolsOf([name])[0];
   }
@@ -232,30 +223,6 @@ export class WatchedTopology implements Topology {
     // The loss of the primary has already woken all polls.
     if (this.#primary === undefined) this.#rest.awake();
     else this.#wakeAll();
-  }
-
-  #watch(target: Target): Watch {
-    const { database: _, ...login } = target;
-    const size = this.#options.poolSize;
-    const latency = new Latency();
-    const onLogin = (ms: number): void => latency.record(ms);
-    const watch: Watch = {
-      name: target.member.name,
-      pool: new Pool({ ...target, selectMs: READ_MS, readOnly: true }, { size, latency }),
-      writes: new Pool(target, { size, latency }),
-      probe: new Pool(login, { size: 1, latency, onLogin, onLost: () => this.#lost(watch) }),
-      latency,
-      wake: () => undefined,
-      doubtedAt: 0,
-      problem: '',
-      isRefused: false,
-      sharedAt: -Infinity,
-      isDemoted: false,
-      wasDown: false,
-      isResting: false,
-      sparedAt: -Infinity,
-    };
-    return watch;
   }
 
   async #loop(watch: Watch): Promise<void> {
@@ -305,12 +272,14 @@ export class WatchedTopology implements Topology {
 
   #mayBePromoted(status: Status | undefined): status is Status {
     if (this.#stopped || this.#primary !== undefined || status === undefined) return false;
-    return !status.writable && !hasOwnRow(status);
+    return status.isStandby === true || (!status.writable && !hasOwnRow(status));
   }
 
   async #waitForPromotion(watch: Watch, status: Status): Promise<void> {
     const isReading = now() - Math.max(this.#readAt, this.#listedAt) < PACE.reading;
-    const waitMs = PACE.promotion[isReading ? 'reading' : 'otherwise'];
+    const inFailover = isReading ? 'reading' : 'otherwise';
+    const usual = status.isStandby === true ? 'standby' : inFailover;
+    const waitMs = PACE.promotion[now() < this.#switchingUntil ? 'switching' : usual];
     const limits = { waitMs, deadlineMs: PACE.response };
     await waitForPromotion(watch.probe, status, limits).catch(() => {
       delete watch.last;
@@ -409,6 +378,7 @@ export class WatchedTopology implements Topology {
   #pauseMs(watch: Watch): number {
     if (watch.isResting)
       return msUntilTick(watch.name === this.#roles.primary ? PACE.tick : PACE.rest);
+    if (this.#standbys.length > 0) return PACE.calm;
     if (this.#primary === undefined && this.#staysDemoted(watch)) return PACE.demoted;
     // Poll slowly while members are down, because each refused connection costs CPU. The next
     // primary is still found promptly, because a restarted member responds to polls long before the
@@ -447,9 +417,27 @@ export class WatchedTopology implements Topology {
     }
     const isSamePrimary =
       before.primary === primary && (this.#primary === undefined || this.#primary.epoch === epoch);
-    if (isSamePrimary && before.replicas.join() === replicas.join()) return;
+    const areSameStandbys = !this.#updateStandbys();
+    if (isSamePrimary && areSameStandbys && before.replicas.join() === replicas.join()) return;
     if (!isSamePrimary) this.#changePrimary();
     for (const listener of this.#listeners) listener();
+  }
+
+  /** @returns whether the standby members or their epochs have changed */
+  #updateStandbys(): boolean {
+    const before = this.#standbys;
+    const candidates = this.#roles.primary === undefined ? this.#watches : [];
+    const standbys = standbysOf(candidates, this.#lastEpoch ?? 0).map(
+      ({ pool, last: { epoch } }) => ({ pool, epoch: epoch.number, serverUuid: epoch.serverUuid }),
+    );
+    const isSame = ({ pool, epoch }: Standby, at: number): boolean =>
+      pool === before[at]?.pool && epoch === before[at].epoch;
+    if (standbys.length === before.length && standbys.every(isSame)) return false;
+    this.#standbys = standbys;
+    this.#switchingUntil = now() + PACE.suspicion;
+    if (before.length === 0) this.#options.log.info({}, 'This site is a standby');
+    for (const { wake } of this.#watches) wake();
+    return true;
   }
 
   #changePrimary(): void {

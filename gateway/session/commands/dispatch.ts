@@ -71,7 +71,7 @@ export class Commands {
   readonly replication: Replication;
   /**
    * Whether to close the connection after this response: the client has sent `COMMIT RELEASE` or
-   * `ROLLBACK RELEASE`, or requested the binary log.
+   * `ROLLBACK RELEASE`, or requested the binary log or a clone.
    */
   isReleased = false;
   /** The COM_QUERY or COM_STMT_PREPARE with the text of the command that is being served. */
@@ -156,6 +156,9 @@ export class Commands {
       case REPLICATION.dumpGtid:
         this.isReleased = true;
         return this.replication.dump(packet);
+      case COM.clone:
+        this.isReleased = true;
+        return this.replication.clone();
       default:
         return Packets.of(UNKNOWN_COMMAND);
     }

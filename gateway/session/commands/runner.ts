@@ -263,7 +263,8 @@ export class Runner {
 
   /** See `PrimaryGuard.confirm` and `Link.proven`. */
   #confirmMember(link: Link): Promise<void> | undefined {
-    if (link.isOnPrimary) return this.#context.guard.confirm(link.primary, link.entry.isWriter);
+    const isStrict = link.entry.isWriter || this.#reader.connector.identity.isSite === true;
+    if (link.isOnPrimary) return this.#context.guard.confirm(link.primary, isStrict);
     return link.proof && link.proven();
   }
 

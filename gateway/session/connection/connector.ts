@@ -8,6 +8,7 @@ import { PRIORITY, type Priority } from '../../login/queue.ts';
 import { Backend, type BackendLogin } from '../../members/backend.ts';
 import { isOutageReplica } from '../../members/outage-reads.ts';
 import { errnoOf, isReplaced, untilChange } from '../../members/primary.ts';
+import { sourceOf, waitUnlessStandby } from '../../members/standby.ts';
 import { ADMIT } from '../../procedures/index.ts';
 import { ERRNO } from '../../protocol/constants.ts';
 import { DEFAULT_COLLATION } from '../../protocol/handshake.ts';
@@ -215,15 +216,17 @@ export class Connector {
   /**
    * Waits for a primary. If there is none, a session on the gateway's read-only port gets a replica
    * instead, provided that the replica's data is recent enough.
-   * @throws the signal's reason
+   * @throws the signal's reason, or ServerError on a standby's write port
    */
   async #waitForPrimary(signal: AbortSignal): Promise<Primary> {
     const { topology, replicas } = this.context;
-    if (!this.identity.isReadOnly) return topology.waitForPrimary(signal);
+    const { isReadOnly, isSite = false } = this.identity;
+    if (!isReadOnly) return waitUnlessStandby(topology, signal);
     for (;;) {
-      await replicas.use();
+      if (!isSite) await replicas.use();
       signal.throwIfAborted();
-      const primary = topology.primary() ?? replicas.outageReplicas.next();
+      const primary =
+        topology.primary() ?? (isSite ? sourceOf(topology) : replicas.outageReplicas.next());
       if (primary !== undefined) return primary;
       await sleep(RETRY_MS);
     }
@@ -271,7 +274,7 @@ export class Connector {
       await Promise.all([tickets.signerFor(primary), tags.poolFor(primary)]);
       return primary.pool.member;
     }
-    if (isOutageReplica(primary)) return primary.pool.member;
+    if (isOutageReplica(primary) || this.identity.isSite === true) return primary.pool.member;
     // Acquire this gateway's lease on the primary, so that its read-only sessions are also killed
     // if the gateway dies. Do so in the background, because a read-only session can start without
     // the lease.

@@ -39,6 +39,8 @@ const NO_LEASE =
 export interface Identity {
   readonly id: number;
   readonly isReadOnly: boolean;
+  /** The other site on the write port. It only reads, from the primary or else a standby member. */
+  readonly isSite?: boolean;
   readonly account: Account;
 }
 

@@ -4,6 +4,7 @@ import type { Recovery } from '../../decide/failover/recovery.ts';
 import { SessionEnded } from '../../errors.ts';
 import type { Detached } from '../../failover/detached.ts';
 import { PRIORITY } from '../../login/queue.ts';
+import { STANDBY } from '../../members/standby.ts';
 import { Packets } from '../../protocol/packets.ts';
 import type { Wire } from '../../protocol/wire.ts';
 import type { Command } from '../commands/command.ts';
@@ -18,7 +19,7 @@ import type { SessionState } from '../state/state.ts';
 import { Recorder } from '../transaction/recorder.ts';
 import { enterEpoch } from './epoch.ts';
 import { forecastOf } from './forecast.ts';
-import { changeMember } from './read-member.ts';
+import { changeMember, changeSource } from './read-member.ts';
 import { isLoss, SessionTransfer } from './transfer.ts';
 
 const SENDS_FILE = 'the client sends the file of LOAD DATA LOCAL only once';
@@ -32,6 +33,8 @@ export class RecoveryCoordinator {
   readonly connector: Connector;
   /** Called when the session has ended while no command was running. */
   onEnd: (error: unknown) => void = () => undefined;
+  /** Whether any part of the client's current command may have reached a member. */
+  hasSent = false;
   readonly #context: Context;
   readonly #client: Wire;
   readonly #runner: Runner;
@@ -88,6 +91,7 @@ export class RecoveryCoordinator {
   }
 
   get isQuiet(): boolean {
+    if (this.#isStopped) return true;
     const { isInTransaction, pin, isPinnedForGood } = this.recorder.state;
     const isOpen =
       (isInTransaction && !this.#transfer.aborted.hasPlaceholder) || this.link.cursors.size > 0;
@@ -282,6 +286,7 @@ export class RecoveryCoordinator {
           await switching;
           continue;
         }
+        this.hasSent = true;
         if (aborted.exists) return await aborted.run(this.link, command);
         this.link.started = command.statement;
         return await this.#runner.run(this.link, command);
@@ -313,6 +318,7 @@ export class RecoveryCoordinator {
     const mayBegin = command.statement?.kind !== 'read' || !this.recorder.state.isPlainAutocommit;
     if (isHeld && mayBegin) return hold;
     if (!this.isBetweenTransactions || command.onlyOn !== undefined) return undefined;
+    if (this.connector.identity.isSite === true) return changeSource(this.#context, link);
     return changeMember(this.#context, link, this.recorder, command);
   }
 
@@ -388,7 +394,11 @@ export class RecoveryCoordinator {
 
   async #recoverOrEnd(): Promise<void> {
     if (this.#recovery !== undefined || this.#isStopped) return;
-    await this.#recover().catch((error) => this.onEnd(error));
+    await this.#recover().catch((error) => {
+      // The failed recovery stays stored, so the client's next command gets this error.
+      if (error === STANDBY) this.#isStopped = true;
+      else this.onEnd(error);
+    });
   }
 
   /**

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isBestStandby } from '../../members/standby.ts';
 import type { Command } from '../commands/command.ts';
 import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
@@ -17,6 +18,13 @@ async function waitForReplica({ replicas, holdMs }: Context, link: Link): Promis
     if (performance.now() > endsAt) link.abandon();
     await Promise.all([replicas.use(), sleep(POLL_MS)]);
   }
+}
+
+/** Like {@link changeMember}, for a session of the other site. See `sourceOf`. */
+export function changeSource({ topology }: Context, link: Link): Promise<void> | undefined {
+  if (link.isOnPrimary || isBestStandby(topology, link.primary)) return undefined;
+  link.abandon();
+  return Promise.resolve();
 }
 
 /**
