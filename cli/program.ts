@@ -17,6 +17,7 @@ import { invocationOf } from './options/invocation.ts';
 import { selectShard } from './options/shard.ts';
 import { addRestoreCommands } from './restore/commands.ts';
 import { addConfigCommands } from './settings/commands.ts';
+import { addSiteCommands } from './site/commands.ts';
 
 /*
  * Assembles the commands, which each directory declares in its commands.ts. Handlers are imported
@@ -107,6 +108,7 @@ export function createProgram(): Command {
   addRestoreCommands(program, DATA);
   addDatabaseCommands(program);
   addMigrateCommands(program);
+  addSiteCommands(program);
   addConfigCommands(program);
   addDrillCommands(program);
   addCompletion(program);

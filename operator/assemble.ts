@@ -1,5 +1,6 @@
 import pLimit from 'p-limit';
 import { acknowledgments, quorum } from '../common/mysql/members.ts';
+import { sitePassword } from '../common/mysql/sites.ts';
 import type { Context } from './act/context.ts';
 import { PendingComparisons } from './compare/pending.ts';
 import { Journal, type OperatorEvent } from './journal.ts';
@@ -10,6 +11,7 @@ import type { Login, OpenSession } from './mysql/session.ts';
 import { ClusterWatch } from './observe/cluster.ts';
 import { StandstillReport } from './observe/standstill.ts';
 import type { Clock, Platform, Tally } from './ports.ts';
+import { PeerWatch } from './site/peer.ts';
 import { WarmthMonitor } from './warmth/monitor.ts';
 
 /** The operator's external dependencies. The simulation supplies its own implementations. */
@@ -67,6 +69,14 @@ export function assemble({
     clock,
     locks,
     watch,
+    peer: new PeerWatch({
+      platform,
+      clock,
+      open: connect,
+      password: sitePassword(replicationPassword),
+      known: () => watch.known(),
+      nudge: () => loop.nudge(),
+    }),
     warmth: new WarmthMonitor(() => watch.known()),
     comparisons: new PendingComparisons(members.map(({ name }) => name)),
     journal,

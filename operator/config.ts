@@ -89,6 +89,18 @@ const LOCAL = {
     parse: text,
     meaning: 'path of the marker file that records that the cluster was initialized',
   },
+  siteFile: {
+    variable: 'SITE_FILE',
+    parse: text,
+    meaning: 'path of the record of the two sites; without it, there can be no standby site',
+    fallback: '',
+  },
+  gatewayCaFile: {
+    variable: 'GATEWAY_CA_FILE',
+    parse: text,
+    meaning: "path of the CA certificate that verifies both sites' gateways",
+    fallback: '',
+  },
   historyFile: {
     variable: 'HISTORY_FILE',
     parse: text,

@@ -23,7 +23,11 @@ export const EVENT_CODES = {
   RECOVERY_REFUSED: warning(
     'Automatic recovery is unsafe or impossible. The text gives the remedy.',
   ),
-  DATA_LOSS_ACCEPTED: warning('An administrator ran `holdfast failover --accept-loss`.'),
+  DATA_LOSS_ACCEPTED: warning(
+    'An administrator ran `holdfast failover` or `site promote` with `--accept-loss`.',
+  ),
+  SITE_HANDED_OVER: info('This site has recorded that only the other site may accept writes.'),
+  SITE_DIVERGED: warning('A member of a standby has transactions that the writable site lacks.'),
   MEMBER_DEMOTED: info('A former primary has disconnected its clients and is read-only.'),
   DEMOTION_FAILED: warning('A member did not become read-only, so mysqld is restarted.'),
   LAST_COPY: warning('Only one member has data. Writes wait until another is re-seeded.'),
@@ -50,7 +54,9 @@ export const EVENT_CODES = {
   REPAIR_POSTPONED: warning(
     'The repair of a member failed or is not yet safe, and will be retried.',
   ),
-  RESEED_REQUIRED: warning('A member has lost its GTID history or has a replication filter.'),
+  RESEED_REQUIRED: warning(
+    'A member has lost its GTID history, has a replication filter, or cannot follow the other site.',
+  ),
   RESEED_INTERRUPTED: info('An earlier re-seed of a member did not finish.'),
   RESEED_RESTART: info('A member is restarted to preserve its last binary log before a re-seed.'),
   ERRANT_TRANSACTIONS_SAVED: info("A member's errant transactions are saved in `binlogs-kept`."),

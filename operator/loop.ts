@@ -1,5 +1,5 @@
 import { RequestError } from '../common/errors/api-error.ts';
-import { AbandonedError, forTask, RefusedError, type Context } from './act/context.ts';
+import { AbandonedError, forTask, RefusedError, type Context, handOverOf } from './act/context.ts';
 import { failover } from './act/failover.ts';
 import { firstStart } from './act/first-start.ts';
 import { Repairs } from './act/repair/repairs.ts';
@@ -11,6 +11,7 @@ import { type ClusterObservation, responding } from './decide/observation.ts';
 import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { Outage } from './history/outage.ts';
 import { WriterWatch } from './observe/writers.ts';
+import { decideAmongSites } from './site/decide.ts';
 
 /** The timeout for polling the replicas again when the primary does not respond, in ms. */
 const REPOLL_TIMEOUT_MS = 50;
@@ -80,7 +81,7 @@ export class ControlLoop {
     if (!locks.leads) await maintenance;
     if (locks.leads && !platform.paused() && this.#changes === 0) this.repairs.adoptClones();
     const observation = await this.#repollReplicas(this.observe());
-    const decision = decide(observation);
+    const decision = decideAmongSites(observation, decide);
     this.#record(decision);
     if (this.#changes === 0)
       this.outage.observe(observation.members, decision.kind === 'failover', clock.now());
@@ -95,9 +96,10 @@ export class ControlLoop {
   /** Returns the current observation of the cluster, without polling. */
   observe(): ClusterObservation {
     const own = { work: this.repairs.work, switchover: this.#switchover };
-    const { watch, warmth, comparisons } = this.#context;
+    const { watch, warmth, comparisons, peer } = this.#context;
+    const site = peer.observation;
     const { unverified } = comparisons;
-    return this.#writers.addTo({ ...watch.observe(own), cold: warmth.cold, unverified });
+    return this.#writers.addTo({ ...watch.observe(own), cold: warmth.cold, unverified, site });
   }
 
   /**
@@ -136,6 +138,9 @@ export class ControlLoop {
         }
         return;
       }
+      case 'standby':
+        for (const step of decision.steps) this.repairs.beginStep(step);
+        return;
       case 'first-start':
         return this.#change('the cluster is being initialized', (context) =>
           firstStart(context, decision.primary),
@@ -175,6 +180,10 @@ export class ControlLoop {
   /** Runs a failover, and reports it to the history. @returns the name of the new primary */
   async #promote(context: Context, plan: Failover): Promise<string> {
     const { watch, clock } = context;
+    if (handOverOf(context, plan) !== undefined) {
+      this.outage.forget();
+      return failover(context, plan);
+    }
     this.outage.attempt(plan, watch.known(), this.#lastResponse(plan.from));
     const winner = await failover(context, plan);
     this.outage.end(winner, watch.lastEpoch, clock.now());
@@ -276,10 +285,11 @@ export class ControlLoop {
   /**
    * Requests a switchover to the named member, or to any member if `to` is undefined.
    * @param force interrupts long writers instead of waiting for them
+   * @param site the other site's ID, if the writes are to move there
    * @returns a function that cancels the request, unless a newer one has replaced it
    */
-  requestSwitchover(to: string | undefined, force = false): () => void {
-    const request = { to, force, awaited: this.#context.comparisons.unverified };
+  requestSwitchover(to: string | undefined, force = false, site?: string): () => void {
+    const request = { to, force, site, awaited: this.#context.comparisons.unverified };
     this.#switchover = request;
     this.nudge();
     return () => {
@@ -342,11 +352,17 @@ export class ControlLoop {
       'DATA_LOSS_ACCEPTED',
       `An administrator forced a failover and accepted data loss: ${plan.text}`,
     );
-    const forced = failoverWithLoss(plan, this.observe().members);
-    await this.#change('an administrator forced a failover', (context) =>
-      this.#promote(context, forced),
-    );
+    await this.takeOver(failoverWithLoss(plan, this.observe().members));
     return plan;
+  }
+
+  /** Runs a failover that an administrator has forced. @returns the name of the new primary */
+  async takeOver(plan: Failover): Promise<string> {
+    let winner = '';
+    await this.#change('an administrator forced a failover', async (context) => {
+      winner = await this.#promote(context, plan);
+    });
+    return winner;
   }
 
   /** Whether a change of the primary is running. */
@@ -365,7 +381,7 @@ export class ControlLoop {
     // After a stall of the operator, the decision is only to wait for the primary's next response.
     const primary = lastPrimary(observation.members)?.name;
     if (primary !== undefined && observation.leaving.includes(primary)) return true;
-    const { kind, situation } = decide(observation);
+    const { kind, situation } = decideAmongSites(observation, decide);
     return kind === 'failover' || situation === 'switchover' || situation === 'leaving';
   }
 

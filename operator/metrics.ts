@@ -14,6 +14,9 @@ import { errantOn } from './diagnose/errant.ts';
 import { expectedFailoverSeconds } from './diagnose/failover-time.ts';
 import { expiryGauges } from './expiry/metrics.ts';
 import type { Tally } from './ports.ts';
+import { decideAmongSites, isStandby } from './site/decide.ts';
+import { siteGauges } from './site/metrics.ts';
+import type { SiteView } from './view.ts';
 import { volumeGauges } from './volumes/metrics.ts';
 import { warmthGauges } from './warmth/metrics.ts';
 
@@ -44,6 +47,7 @@ export interface Snapshot {
   readonly lastContactMs: ReadonlyMap<string, number>;
   readonly expiries?: readonly Expiry[];
   readonly comparison?: ComparisonView;
+  readonly site?: SiteView | undefined;
 }
 
 /** The operator's counters. `page` renders all metrics for Prometheus. */
@@ -103,6 +107,7 @@ export function createMetrics(snapshot: () => Snapshot): Metrics {
     volumeGauges,
     warmthGauges,
     comparisonGauges,
+    siteGauges,
   ].map((gauges) => gauges(registers));
   return {
     registry,
@@ -200,11 +205,13 @@ function diagnosisGauges(registers: Registry[]): (snapshot: Snapshot) => void {
     'expected_failover_seconds',
     'Estimated pause of writes if the primary crashed now; +Inf while it cannot be replaced',
   );
-  return ({ observation: { members }, diagnosis }) => {
-    failover.set(expectedFailoverSeconds(members, diagnosis) ?? Infinity);
+  return ({ observation, diagnosis }) => {
+    const { members } = observation;
+    const needsPrimary = !isStandby(observation);
+    failover.set(needsPrimary ? (expectedFailoverSeconds(members, diagnosis) ?? Infinity) : 0);
     const onPrimary = diagnosis.get(lastPrimary(members)?.name ?? '')?.blockers ?? [];
     const serving = servingPrimary(members);
-    blocked.set(Number(serving === undefined || onPrimary.length > 0));
+    blocked.set(Number(needsPrimary && (serving === undefined || onPrimary.length > 0)));
     for (const observed of members) {
       const { name: member, status } = observed;
       const found = diagnosis.get(member);
@@ -275,7 +282,8 @@ function repairGauges(registers: Registry[]): (snapshot: Snapshot) => void {
     const { members } = observation;
     const reachable = responding(members);
     const isHeld = reachable.some(({ status }) => status.mark.state === 'held');
-    needsAdministrator.set(Number(isHeld || decide(observation).kind === 'refuse'));
+    const { kind, situation } = decideAmongSites(observation, decide);
+    needsAdministrator.set(Number(isHeld || kind === 'refuse' || situation === 'diverged'));
     const primary = servingPrimary(members);
     const idle = reachable
       .filter(({ name }) => primary !== undefined && name !== primary.name)

@@ -36,6 +36,7 @@ import type { Access } from './mysql/poller.ts';
 import { sessionsWith } from './mysql/session.ts';
 import type { Clock, Platform } from './ports.ts';
 import { type EventHold, keepEventsRunning } from './scheduler/scheduler.ts';
+import { siteView } from './site/view.ts';
 import { statusOf } from './status.ts';
 import type { OperatorView } from './view.ts';
 
@@ -147,6 +148,7 @@ export function startOperator({ name, host, log, warmUpSeconds = 0 }: OperatorOp
   new LostGateways(context).start(access, signal);
   for (const member of platform.members) new Evictor(context, member).start(access, signal);
   void expiry.run(CLOCK, signal);
+  void context.peer.run(signal);
   context.watch.start();
   const operator: Operator = {
     server,
@@ -186,6 +188,7 @@ function snapshotOf(parts: Dependencies): Snapshot {
   return {
     observation,
     diagnosis: diagnostics.diagnose(observation.members),
+    site: siteView(context, observation),
     leads: context.locks.leads,
     paused: context.platform.paused(),
     lastContactMs: context.watch.lastContactMs(),

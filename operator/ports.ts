@@ -1,4 +1,5 @@
 import type { MemberAddress } from '../common/mysql/members.ts';
+import type { Site } from '../common/mysql/sites.ts';
 import type { ProxyRoute, SyncProxyReport } from '../common/mysql/sync-proxy.ts';
 
 /** The operator's interface to its platform. `local/` and `kubernetes/` implement it. */
@@ -53,6 +54,19 @@ export interface Platform {
   readonly runnableThreads?: (member: SilentMember) => Promise<number>;
   /** The sync proxy of each member, by the member's name. Without one, a replica connects directly. */
   readonly syncProxies?: ReadonlyMap<string, SyncProxyAccess>;
+  /** Absent if the platform does not support a standby site. */
+  readonly sites?: SiteRecord;
+}
+
+/** The durable record of which site this is, and where the other one is. */
+export interface SiteRecord {
+  /** Called for every decision, so it must be fast. */
+  readonly read: () => Site | undefined;
+  /** @throws Error if the change cannot be recorded */
+  readonly record: (site: Site) => Promise<void>;
+  /** The CA certificate (PEM) that verifies both sites' gateways, and its path on the members. */
+  readonly ca: string;
+  readonly caFile: string;
 }
 
 /** The operator's access to one member's sync proxy. */

@@ -10,6 +10,7 @@ import { errantOn } from './diagnose/errant.ts';
 import { expectedFailoverSeconds } from './diagnose/failover-time.ts';
 import { summarize, type Findings, type Summary } from './diagnose/summary.ts';
 import type { ControlLoop, Decided } from './loop.ts';
+import { siteView, standbyLags } from './site/view.ts';
 
 /** A member's role, as shown in the status. */
 export type Role =
@@ -28,7 +29,9 @@ export function statusOf(
   loop: ControlLoop,
   diagnose: (members: readonly MemberObservation[]) => Diagnosis,
 ): Record<string, unknown> {
-  const { members } = loop.observe();
+  const observation = loop.observe();
+  const { members } = observation;
+  const lags = standbyLags(context, observation);
   const primary = servingPrimary(members);
   const contactMs = context.watch.lastContactMs();
   const diagnosis = diagnose(members);
@@ -46,11 +49,13 @@ export function statusOf(
     members: members.map((member) => ({
       ...statusOfMember(member, primary),
       ...diagnosis.get(member.name),
+      ...(lags.has(member.name) && { lagSeconds: lags.get(member.name) }),
       lastContactMs: Math.round(contactMs.get(member.name) ?? 0),
       problem: loop.repairs.problem(member.name) ?? null,
     })),
     expectedFailoverSeconds: expectedFailoverSeconds(members, diagnosis),
     keylessTables: keylessTablesOf(members),
+    site: siteView(context, observation),
     events: context.journal.events,
   };
 }

@@ -108,7 +108,7 @@ async function changePrimary(
  * Refuses a switchover that has waited long enough for a long writer.
  * @throws RequestError
  */
-function checkWriters(loop: ControlLoop): void {
+export function checkWriters(loop: ControlLoop): void {
   const observation = loop.observe();
   const { members, writers } = observation;
   const [writer] = writers?.long ?? [];
@@ -133,17 +133,29 @@ function checkWriters(loop: ControlLoop): void {
  * @throws RequestError
  */
 function checkSwitchover(
-  { platform, locks }: Context,
+  context: Context,
   loop: ControlLoop,
   { to, before }: { to: string | undefined; before: string | undefined },
 ): void {
-  const members = platform.members.map(({ name }) => name);
+  const members = context.platform.members.map(({ name }) => name);
   if (to !== undefined && !members.includes(to)) {
     throw new RequestError(
       'UNKNOWN_MEMBER',
       `Unknown member ${to}. The members are ${members.join(', ')}.`,
     );
   }
+  checkActive(context);
+  if (before === undefined) {
+    throw new RequestError(
+      'NO_PRIMARY',
+      'There is no primary to switch from: ' +
+        `${loop.decided?.reason ?? 'the operator has just started'}.`,
+    );
+  }
+}
+
+/** @throws RequestError unless this operator may act */
+export function checkActive({ platform, locks }: Context): void {
   if (platform.paused()) {
     throw new RequestError(
       'OPERATOR_PAUSED',
@@ -155,13 +167,6 @@ function checkSwitchover(
     throw new RequestError(
       'OPERATOR_STANDBY',
       'This operator is on standby. Send the request to the active operator.',
-    );
-  }
-  if (before === undefined) {
-    throw new RequestError(
-      'NO_PRIMARY',
-      'There is no primary to switch from: ' +
-        `${loop.decided?.reason ?? 'the operator has just started'}.`,
     );
   }
 }

@@ -84,11 +84,24 @@ export interface OperatorView {
   readonly expiries?: readonly ExpiryView[];
   /** The comparison of the members' rows. */
   readonly comparison?: ComparisonView;
+  /** Set if there is another site. */
+  readonly site?: SiteView;
   /** Set while a restore holds the scheduled events. */
   readonly eventsHeld?: true;
   /** On Kubernetes, the pods that fail their self-test. */
   readonly impairedPods?: readonly PodHealth[];
   readonly events: readonly EventView[];
+}
+
+/** This site's role, and what it knows of the other site. */
+export interface SiteView {
+  readonly role: 'active' | 'standby';
+  /** The other site's gateway, as `HOST:PORT`. */
+  readonly peer: string;
+  /** The standby's replication lag; null if it is unknown. */
+  readonly lagSeconds: number | null;
+  /** Why the other site is unreachable. */
+  readonly problem: string | null;
 }
 
 /** The self-test state of an edge, web or gateway pod. */

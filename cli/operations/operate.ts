@@ -74,7 +74,7 @@ export async function mysql(where: Where, options: readonly string[]): Promise<n
 const show = ({ shard }: Where, { text }: { readonly text: string }): void =>
   print(printableLines(withShard(text, shard)));
 
-async function sendToOperator(where: Where, request: OperatorCommand): Promise<number> {
+export async function sendToOperator(where: Where, request: OperatorCommand): Promise<number> {
   show(where, await (await stackAt(where)).sendToOperator(request));
   return EXIT.ok;
 }
@@ -138,10 +138,10 @@ export async function failover(where: Where & { readonly yes?: boolean }): Promi
 }
 
 /**
- * Builds the handler of `data keep` or `data discard`, which resolve data that a member wrote
- * without binary logging. The handler previews the effect, prompts for confirmation, then runs.
+ * Builds the handler of a command such as `data keep`, which previews its effect, prompts for
+ * confirmation, and then runs.
  */
-const decideOnData =
+export const afterConfirmation =
   (path: string) =>
   async (where: Where & { readonly yes?: boolean }, member?: string): Promise<number> => {
     const stack = await stackAt(where);
@@ -157,13 +157,13 @@ const decideOnData =
   };
 
 /** `holdfast data keep`: copies data that a member wrote without binary logging to all members. */
-export const keepData = decideOnData(OPERATOR_API.keepData);
+export const keepData = afterConfirmation(OPERATOR_API.keepData);
 
 /**
  * `holdfast data discard`: drops data that a member wrote without binary logging, by re-seeding the
  * member from the primary.
  */
-export const discardData = decideOnData(OPERATOR_API.discardData);
+export const discardData = afterConfirmation(OPERATOR_API.discardData);
 
 /**
  * Checks that the operator's response lists the transactions that a forced failover would lose. The

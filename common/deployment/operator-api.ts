@@ -36,6 +36,15 @@ export const OPERATOR_API = {
   keepData: '/data/keep',
   /** Re-seeds a member, discarding any data that only it has. Takes the same body as `keepData`. */
   discardData: '/data/discard',
+  /** Records a standby site, `{ "address": "HOST:PORT" }`, and returns `id` and `standbyId`. */
+  inviteSite: '/site/invite',
+  removeSite: '/site/remove',
+  /** Hands the writes to the other site. */
+  switchSite: '/site/switch',
+  /** Makes a standby writable by force. Without `"confirm": "yes"`, this is a dry run. */
+  promoteSite: '/site/promote',
+  /** Re-seeds a standby that has diverged. Takes the same body as `promoteSite`. */
+  rejoinSite: '/site/rejoin',
 } as const;
 
 /** The command endpoints of the backup process. */

@@ -16,6 +16,7 @@ export const API_ERRORS = {
   NO_PRIMARY: [409, 'A switchover needs a working primary.'],
   SWITCHOVER_TIMEOUT: [409, 'The switchover did not finish in time, and was canceled.'],
   LONG_WRITER: [409, 'A long statement or large transaction prevents a switchover.'],
+  SITE_REFUSED: [409, 'The state of the two sites does not allow the command.'],
   COMPARISON_PENDING: [409, 'A switchover must wait until rebuilt tables have been compared.'],
   SWITCHOVER_FAILED: [409, 'The primary did not change, or another member was promoted.'],
   RESEED_PENDING: [409, 'The operation must wait for a re-seed.'],

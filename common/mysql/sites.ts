@@ -1,3 +1,6 @@
+import { hash } from 'node:crypto';
+import type { Endpoint } from './members.ts';
+
 /*
  * The epoch row names the one site that may accept writes. It is replicated, so both sites read the
  * same decision from their own members. See docs/internals/sites.md.
@@ -23,3 +26,18 @@ export function parseWriter(text: string): Writer {
   const slash = text.indexOf('/');
   return { site: slash < 0 ? FIRST_SITE : text.slice(0, slash), member: text.slice(slash + 1) };
 }
+
+/** The other site: its ID, and the write port of its gateway. */
+export interface Peer extends Endpoint {
+  readonly id: string;
+}
+
+/** What an installation knows about the sites. */
+export interface Site {
+  readonly id: string;
+  readonly peer?: Peer | undefined;
+}
+
+/** Both sites have the same passwords, so each can derive this one. MySQL allows 32 characters. */
+export const sitePassword = (replicationPassword: string): string =>
+  hash('sha256', `holdfast site:${replicationPassword}`, 'base64url').slice(0, 32);

@@ -1,4 +1,5 @@
 import type { LimitFunction } from 'p-limit';
+import { FIRST_SITE } from '../../common/mysql/sites.ts';
 import type { PendingComparisons } from '../compare/pending.ts';
 import type { Failover } from '../decide/decision.ts';
 import type { Journal } from '../journal.ts';
@@ -7,6 +8,7 @@ import type { Locks } from '../mysql/locks/locks.ts';
 import { NotLeadingError } from '../mysql/locks/member-lock.ts';
 import type { ClusterWatch } from '../observe/cluster.ts';
 import type { Clock, Platform, Tally } from '../ports.ts';
+import type { PeerWatch } from '../site/peer.ts';
 import type { WarmthMonitor } from '../warmth/monitor.ts';
 
 /** The dependencies and shared state of all failover and repair steps. */
@@ -15,6 +17,7 @@ export interface Context {
   readonly clock: Clock;
   readonly locks: Locks;
   readonly watch: ClusterWatch;
+  readonly peer: PeerWatch;
   readonly warmth: WarmthMonitor;
   readonly comparisons: PendingComparisons;
   readonly journal: Journal;
@@ -70,6 +73,13 @@ export function controlOf({ controls }: Context, name: string): MemberControl {
     `Unknown member ${name}. The configured members are ${[...controls.keys()].join(', ')}.`,
   );
 }
+
+/** The ID of this site. */
+export const ownSite = ({ platform }: Context): string => platform.sites?.read()?.id ?? FIRST_SITE;
+
+/** The other site's ID, if the plan only hands the writes over to it. */
+export const handOverOf = (context: Context, { site }: Failover): string | undefined =>
+  site === ownSite(context) ? undefined : site;
 
 /** A failover or switchover was deliberately canceled. */
 export class AbandonedError extends Error {}

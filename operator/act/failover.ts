@@ -1,6 +1,7 @@
 import type { Failover } from '../decide/decision.ts';
+import { siteOf } from '../site/decide.ts';
 import { alertClients } from './alert-clients.ts';
-import type { Context } from './context.ts';
+import { type Context, ownSite, handOverOf, RefusedError } from './context.ts';
 import { drain } from './drain.ts';
 import { elect } from './elect.ts';
 import { fence } from './fence.ts';
@@ -24,7 +25,15 @@ export async function failover(unprepared: Context, decided: Failover): Promise<
   const responding = await pollQuorum(context, plan);
   const fenced = await fence(context, plan, responding);
   const winner = await elect(context, plan, fenced);
-  await promote(context, winner, fenced.leasesExpireAt);
+  // The winner has every acknowledged epoch row, and with it any handover to the other site.
+  if (plan.site === undefined && siteOf(winner.status.row) !== ownSite(context))
+    throw new RefusedError('the other site has the writes', 'See npx holdfast status.');
+  const handOverTo = handOverOf(context, plan);
+  await promote(context, { ...winner, handOverTo }, fenced.leasesExpireAt);
+  if (handOverTo !== undefined) {
+    context.journal.note('SITE_HANDED_OVER', 'This site has handed the writes to the other site');
+    return winner.name;
+  }
   if (winner.relayTo !== undefined)
     return await failover(context, await afterRelay(context, plan, winner));
   const ms = Math.round(context.clock.now() - began);

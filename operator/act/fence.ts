@@ -12,6 +12,7 @@ import {
   RefusedError,
   settleEnough,
   type Context,
+  ownSite,
 } from './context.ts';
 import { closeClients } from './demote.ts';
 
@@ -45,7 +46,9 @@ export async function fence(
   const began = context.clock.now();
   const isForced = plan.accept !== undefined;
   const needed = isForced ? 0 : context.quorum;
-  const epoch = (isForced ? epochAfterLoss : nextEpoch)([...context.watch.known(), ...seen]);
+  // After a forced promotion of this site, the other may have used later epochs.
+  const mayHaveLost = isForced || plan.site === ownSite(context);
+  const epoch = (mayHaveLost ? epochAfterLoss : nextEpoch)([...context.watch.known(), ...seen]);
   const late = new AbortController();
   const task = forTask(context, late.signal);
   const fences = seen.map((member) => fenceMember(task, member, epoch));

@@ -55,12 +55,11 @@ export async function promote(
     context.locks.of(name);
     await recordEpoch(context, promotion);
     const recordedAt = clock.now();
+    const role = promotion.handOverTo === undefined ? 'as the new primary' : 'for the other site';
     const acknowledged = isForced ? '' : ', and a replica acknowledged it';
-    journal.note(
-      'EPOCH_RECORDED',
-      `${name} recorded epoch ${epoch} as the new primary${acknowledged}`,
-      { durationMs: recordedAt - began },
-    );
+    journal.note('EPOCH_RECORDED', `${name} recorded epoch ${epoch} ${role}${acknowledged}`, {
+      durationMs: recordedAt - began,
+    });
     // A forced promotion commits without a replica's acknowledgment. Restore that requirement
     // before clients write.
     if (isForced) await control.fixSettings('primary', context.acknowledgments);
@@ -73,7 +72,7 @@ export async function promote(
     if (!context.platform.initialized()) await context.platform.markInitialized();
     // Remember the epoch now, because the members could lose their data before the next poll.
     context.watch.knowEpoch(epoch);
-    if (promotion.relayTo !== undefined) return;
+    if (promotion.relayTo !== undefined || promotion.handOverTo !== undefined) return;
     // A timer can fire early.
     while (clock.now() < opensAt) await clock.sleep(Math.ceil(opensAt - clock.now()));
     await control.openAsPrimary();

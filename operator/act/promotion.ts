@@ -21,4 +21,6 @@ export interface Promotion extends PromotionMember {
    * promoted next.
    */
   readonly relayTo?: string | undefined;
+  /** The other site's ID, if the member only records that the writes move there. */
+  readonly handOverTo?: string | undefined;
 }

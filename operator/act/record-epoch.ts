@@ -1,10 +1,11 @@
 import { count } from '../../common/gtid/set.ts';
+import { formatWriter } from '../../common/mysql/sites.ts';
 import { responding, type MemberStatus } from '../decide/observation.ts';
 import { isReceiving } from '../decide/repair/backlog.ts';
 import { hasHungCommits } from '../decide/repair/compare.ts';
 import { isBlockedByProxy } from '../decide/repair/sync-proxy.ts';
 import { commitNothing, writeEpochRow } from '../mysql/epoch-row.ts';
-import { controlOf, type Context } from './context.ts';
+import { controlOf, type Context, ownSite } from './context.ts';
 import type { Promotion } from './promotion.ts';
 
 /**
@@ -25,14 +26,19 @@ const STATEMENT_MS = 3_600_000;
  * @throws Error when the row is not acknowledged, or a concurrent promotion committed first
  */
 export async function recordEpoch(context: Context, promotion: Promotion): Promise<void> {
-  const { name, epoch, status } = promotion;
+  const { name, epoch, status, handOverTo } = promotion;
+  const member = formatWriter(
+    handOverTo === undefined
+      ? { site: ownSite(context), member: name }
+      : { site: handOverTo, member: '' },
+  );
   await controlOf(context, name).inOwnSession(async (session) => {
     const write = async (): Promise<void> => {
       // An earlier promotion attempt may still be waiting for a replica's acknowledgment, with the
       // epoch row locked. So commit an empty transaction first. Acknowledging that transaction also
       // acknowledges the earlier commit, which releases the lock.
       if (status.source && !status.superReadOnly) await commitNothing(session, STATEMENT_MS);
-      await writeEpochRow(session, { member: name, epoch }, STATEMENT_MS);
+      await writeEpochRow(session, { member, epoch }, STATEMENT_MS);
     };
     const written = new AbortController();
     try {

@@ -34,6 +34,10 @@ export type Situation =
   | 'switchover'
   /** The primary cannot create files. It hands over, because the other members can. */
   | 'failing'
+  /** The other site was promoted by force, so this one must stop accepting writes. */
+  | 'deposed'
+  /** This standby site has transactions that the writable site lacks. */
+  | 'diverged'
   /** The primary is about to be stopped, or was deleted. Another member takes over first. */
   | 'leaving';
 
@@ -68,6 +72,22 @@ export interface Repair {
     | 'declare GTIDs';
   readonly reason: string;
 }
+
+/**
+ * An action on one member of a standby site:
+ * - `apply`: apply the relay log that this site's last primary has sent.
+ * - `follow`: replicate from the other site, and serve reads. `receives` starts the receiver, and
+ *   `counts` admits the member to the quorum.
+ * - `close`: refuse clients and stop receiving, because the member has diverged.
+ * - `give up`: mark the member for a re-seed.
+ * - `seed`: clone `donor`, or else the other site.
+ */
+export type StandbyStep = Pick<Repair, 'member' | 'reason'> &
+  (
+    | { readonly action: 'apply' | 'close' | 'give up' }
+    | { readonly action: 'follow'; readonly receives: boolean; readonly counts: boolean }
+    | { readonly action: 'seed'; readonly donor: string | undefined }
+  );
 
 interface Base {
   readonly situation: Situation;
@@ -104,6 +124,11 @@ export interface Failover extends Base {
   readonly isRelayed?: boolean;
   /** A planned change proceeds even if the old primary has a long writer. */
   readonly mayInterrupt?: boolean;
+  /**
+   * The site that the new epoch row names, whichever the last one named. With the other site's ID,
+   * the elected member only records the handover. With this site's, the site is promoted by force.
+   */
+  readonly site?: string | undefined;
 }
 
 /** The command with which an administrator forces a failover and accepts data loss. */
@@ -117,6 +142,11 @@ export type Decision =
   | (Base & { readonly kind: 'refuse'; readonly remedy: string })
   | (Base & { readonly kind: 'first-start'; readonly primary: string })
   | (Base & { readonly kind: 'repair'; readonly repairs: readonly Repair[] })
+  | (Base & {
+      readonly kind: 'standby';
+      readonly steps: readonly StandbyStep[];
+      readonly remedy?: string;
+    })
   | Failover;
 
 /** Whether the change is a switchover, so that the primary may still work. */

@@ -3,13 +3,16 @@ import type { Durability } from '../../common/mysql/durability.ts';
 import type { Endpoint } from '../../common/mysql/members.ts';
 import type { SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
 import type { UnloggedMark } from '../../common/mysql/unlogged-mark.ts';
+import type { SiteObservation } from '../site/observation.ts';
 import type { WriterCheck } from './failover/writers.ts';
 import type { Inspection } from './inspection.ts';
 
 /** The only row of `holdfast_operator.epoch`: the last promotion that this member has applied. */
 export interface EpochRow {
   readonly epoch: number;
-  /** Name of the promoted member. */
+  /** The site that may accept writes, unless that is `FIRST_SITE`. */
+  readonly site?: string;
+  /** Name of the promoted member. Empty if the row hands the writes over to `site`. */
   readonly member: string;
   readonly serverUuid: string;
 }
@@ -42,6 +45,8 @@ export interface Receiver {
   readonly port: number;
   /** The replication channel points at the member's own sync proxy. */
   readonly isProxied: boolean;
+  /** The source is the other site's gateway. */
+  readonly isToPeer?: true;
   /** SOURCE_AUTO_POSITION: the receiver requests missing transactions by GTID. */
   readonly autoPosition: boolean;
   readonly error: string;
@@ -276,10 +281,14 @@ export interface ClusterObservation {
         readonly force?: boolean;
         /** The members that had a comparison pending when the switchover was requested. */
         readonly awaited?: readonly string[];
+        /** The other site's ID, if the writes are to move there. */
+        readonly site?: string | undefined;
       }
     | undefined;
   /** Set while a planned change of the primary is pending. */
   readonly writers?: WriterCheck;
+  /** Set if the installation is, or has been, one of two sites. */
+  readonly site?: SiteObservation | undefined;
 }
 
 /** A member that responded to the last poll, with its status. */

@@ -63,6 +63,11 @@ export class Outage {
     };
   }
 
+  /** Call it when the writes move to the other site, which is no outage of this one. */
+  forget(): void {
+    [this.#served, this.#attempt] = [undefined, undefined];
+  }
+
   end(to: string, epoch: number, now: number): void {
     if (this.#attempt === undefined) return;
     const { code, from = null, cause, reason, beganAt } = this.#attempt;

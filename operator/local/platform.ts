@@ -1,14 +1,15 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { open, readFile, rename, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { historyFile } from '../../common/history/file.ts';
+import type { Site } from '../../common/mysql/sites.ts';
 import { runnableThreads } from '../../common/system/processes.ts';
 import type { LocalConfig } from '../config.ts';
 import { certificateFile, gatewayCertificate, type Source } from '../expiry/sources.ts';
 import type { HistoryAccess } from '../history/history.ts';
 import type { Gateways } from '../history/sessions.ts';
 import type { Host } from '../operator.ts';
-import type { Platform } from '../ports.ts';
+import type { Platform, SiteRecord } from '../ports.ts';
 import { syncProxiesAt } from '../sync-proxies.ts';
 
 type Settings = Pick<
@@ -25,6 +26,8 @@ type Settings = Pick<
       | 'shard'
       | 'httpsCertificate'
       | 'backups'
+      | 'siteFile'
+      | 'gatewayCaFile'
     >
   >;
 
@@ -74,6 +77,8 @@ function platformOf({
   outdated = '',
   syncProxies = [],
   backups,
+  siteFile = '',
+  gatewayCaFile = '',
 }: Settings): Platform {
   let known = false;
   let paused = false;
@@ -82,7 +87,7 @@ function platformOf({
     syncProxies: syncProxiesAt(members, syncProxies),
     initialized: () => (known ||= existsSync(mark)),
     markInitialized: async () => {
-      await writeDurably(mark);
+      await writeDurably(mark, TEXT);
       known = true;
     },
     // The pause flag is kept only in memory, because a local stack has just one operator.
@@ -98,8 +103,24 @@ function platformOf({
     freeBytes: (directory) => statfs(directory).then(({ bavail, bsize }) => bavail * bsize),
     volumeBytes: (directory) => statfs(directory).then(({ blocks, bsize }) => blocks * bsize),
     hasBackups: backups === 'on',
+    ...(siteFile !== '' && { sites: siteRecord(siteFile, gatewayCaFile) }),
     runnableThreads: async ({ directory }) =>
       runnableThreads(Number(await readFile(join(directory, 'mysqld.pid'), 'utf8'))),
+  };
+}
+
+function siteRecord(path: string, caFile: string): SiteRecord {
+  let site = existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Site) : undefined;
+  return {
+    read: () => site,
+    record: async (next) => {
+      await writeDurably(path, JSON.stringify(next));
+      site = next;
+    },
+    get ca() {
+      return readFileSync(caFile, 'utf8');
+    },
+    caFile,
   };
 }
 
@@ -107,13 +128,13 @@ const TEXT =
   'This cluster is initialized. Without this file, empty members would be initialized as a new cluster.\n';
 
 /**
- * Atomically writes and syncs the file that marks the cluster as initialized. If a power loss
- * removed the file, a cluster that had lost its data would be bootstrapped as a new one.
+ * Atomically writes and syncs a file. If a power loss removed the mark that the cluster is
+ * initialized, a cluster that had lost its data would be bootstrapped as a new one.
  */
-async function writeDurably(path: string): Promise<void> {
+async function writeDurably(path: string, text: string): Promise<void> {
   try {
     const file = await open(`${path}.new`, 'w', 0o600);
-    await file.writeFile(TEXT);
+    await file.writeFile(text);
     await file.sync();
     await file.close();
     await rename(`${path}.new`, path);
@@ -122,8 +143,7 @@ async function writeDurably(path: string): Promise<void> {
     await parent.close();
   } catch (cause) {
     throw new Error(
-      `Writing the marker file ${path} failed: make its directory writable, ` +
-        'or free space on its disk.',
+      `Writing ${path} failed: make its directory writable, or free space on its disk.`,
       { cause },
     );
   }

@@ -4,7 +4,7 @@ import { USERS } from '../../common/names.ts';
 import type { Clock } from '../ports.ts';
 import { dropNamesWithBackticks, rollBackPrepared } from './before-clone.ts';
 import type { MemberControl } from './control.ts';
-import { cloneTls, errnoOf } from './session.ts';
+import { cloneTls, errnoOf, type Login } from './session.ts';
 
 /**
  * How long a clone may copy no data before it is killed, ms. Time spent dropping and syncing files
@@ -38,6 +38,12 @@ export interface Progress {
   readonly source: string;
 }
 
+/** A member, or the other site's gateway with its account and the path of its CA certificate. */
+export interface Donor extends Endpoint {
+  readonly login?: Login;
+  readonly caFile?: string;
+}
+
 interface Reporting {
   readonly clock: Clock;
   /** Called with a progress message. */
@@ -55,7 +61,7 @@ interface Reporting {
  */
 export async function clone(
   control: MemberControl,
-  donor: Endpoint,
+  donor: Donor,
   reporting: Reporting,
 ): Promise<void> {
   await control.stopReplica();
@@ -64,6 +70,8 @@ export async function clone(
     'SET GLOBAL read_only = ON, GLOBAL super_read_only = OFF, GLOBAL offline_mode = ON',
   );
   await allowDonor(control, donor);
+  if (donor.caFile !== undefined)
+    await control.run('SET GLOBAL clone_ssl_ca = ?', undefined, [donor.caFile]);
   await rollBackPrepared(control);
   await dropNamesWithBackticks(control);
   try {
@@ -77,20 +85,16 @@ export async function clone(
 }
 
 /** Runs the CLONE statement. If the task is canceled, this throws and the statement keeps running. */
-async function runClone(
-  control: MemberControl,
-  donor: Endpoint,
-  reporting: Reporting,
-): Promise<void> {
-  const sql =
-    `CLONE INSTANCE FROM '${USERS.replication}'@?:${donor.port} IDENTIFIED BY ? ` +
-    cloneTls(control.address);
+async function runClone(control: MemberControl, donor: Donor, reporting: Reporting): Promise<void> {
+  const { user = USERS.replication, password = control.replicationPassword } = donor.login ?? {};
+  const tls = donor.caFile === undefined ? cloneTls(control.address) : 'REQUIRE SSL';
+  const sql = `CLONE INSTANCE FROM '${user}'@?:${donor.port} IDENTIFIED BY ? ${tls}`;
   const lock = control.guardedLock();
   const session = await lock.openForClone();
   const over = new AbortController();
   try {
     control.guardedLock();
-    const copied = session.query(sql, NO_TIMEOUT_MS, [donor.host, control.replicationPassword]);
+    const copied = session.query(sql, NO_TIMEOUT_MS, [donor.host, password]);
     const end = (): void => over.abort();
     void copied.then(end, end);
     await watchClone(control, reporting, over.signal);

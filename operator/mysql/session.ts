@@ -7,6 +7,7 @@ import {
   encrypted,
   hasEncrypted,
   type Encryption,
+  encryptionBy,
 } from '../../common/mysql-client/connections/encryption.ts';
 import { LATE_LOGIN_MS } from '../../common/mysql-client/topology/latency.ts';
 import type { Endpoint, MemberAddress } from '../../common/mysql/members.ts';
@@ -103,6 +104,8 @@ export interface SessionOptions {
   readonly graceMs?: () => number;
   /** Allows several statements in one query, whose result is then a list of their results. */
   readonly multipleStatements?: boolean;
+  /** Requires TLS with this CA certificate (PEM), for a server that is not a member. */
+  readonly ca?: string;
 }
 
 /**
@@ -119,7 +122,9 @@ export const openSession: OpenSession = (options) => attempt(options, undefined)
 export const sessionsWith =
   (encryption: Encryption | undefined): OpenSession =>
   (options) =>
-    encrypted(options.member.host, encryption, (used) => attempt(options, used));
+    options.ca === undefined
+      ? encrypted(options.member.host, encryption, (used) => attempt(options, used))
+      : attempt(options, encryptionBy(options.ca));
 
 /**
  * The TLS options for CHANGE REPLICATION SOURCE. A member uses TLS if the operator has itself

@@ -35,13 +35,15 @@ export function checkOperator(operator: OperatorView | null): readonly Finding[]
   const { paused, primary, decision, members } = operator;
   const { situation = operator.situation ?? 'starting', reason, remedy = DETAILS } = decision ?? {};
   const cause = sentence(`The cluster is ${situation}${reason === undefined ? '' : `: ${reason}`}`);
-  const level = situation === 'degraded' && primary !== null ? warning : error;
+  const isStandby = decision?.kind === 'standby';
+  const level = situation === 'degraded' && (primary !== null || isStandby) ? warning : error;
+  const role = isStandby ? 'this site is a standby' : `the primary is ${primary ?? 'changing'}`;
   return [
     paused
       ? warning('operator', 'It is paused, so no failover can happen.', 'Run npx holdfast resume.')
       : ok('operator', 'It responds, and is not paused.'),
     situation === 'healthy'
-      ? ok('mysql', `The cluster is healthy, and the primary is ${primary ?? 'changing'}.`)
+      ? ok('mysql', `The cluster is healthy, and ${role}.`)
       : level('mysql', cause, sentence(remedy)),
     ...judgeSeries(members),
     ...members.flatMap(checkSyncs),

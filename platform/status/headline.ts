@@ -21,7 +21,8 @@ const WRITABLE = ['healthy', 'degraded', 'suspected', 'switchover', 'leaving', '
 function clusterText(operator: OperatorView | null): string {
   if (operator === null) return 'the operator is not responding';
   const { epoch, primary } = operator;
-  const who = primary === null ? 'no primary' : `primary ${primary}`;
+  const without = operator.site?.role === 'standby' ? 'standby site' : 'no primary';
+  const who = primary === null ? without : `primary ${primary}`;
   return epoch === null ? who : `epoch ${epoch}, ${who}`;
 }
 
@@ -39,8 +40,8 @@ function levelOf(status: StatusView): Level {
   if (shards.some((shard) => shardLevel(shard) === 'critical')) return 'critical';
   if (operator === null) return 'unknown';
   const { situation = operator.situation ?? '', kind } = operator.decision ?? {};
-  if (kind === 'refuse' || operator.primary === null || !WRITABLE.includes(situation))
-    return 'critical';
+  const lacksPrimary = operator.primary === null && kind !== 'standby';
+  if (kind === 'refuse' || lacksPrimary || !WRITABLE.includes(situation)) return 'critical';
   return problems.length === 0 ? 'healthy' : 'degraded';
 }
 

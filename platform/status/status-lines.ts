@@ -51,6 +51,7 @@ export function statusNotes(status: StatusView): readonly (readonly Note[])[] {
   return [
     [
       ...lastFailoverLines(status.lastFailover),
+      ...siteLines(operator?.site),
       ...durabilityLines(operator),
       ...(operator?.members ?? []).flatMap(syncLines),
       ...comparisonLines(operator),
@@ -105,6 +106,13 @@ function headLines(status: StatusView): readonly string[] {
   const text = `${state}${since === undefined ? '' : ` since ${timeOfDay(since)}`}: ${detail}`;
   const color = COLORS[level];
   return [first, color === undefined ? text : styleText(color, text)];
+}
+
+function siteLines(site: OperatorView['site']): readonly string[] {
+  if (site === undefined) return [];
+  const role = site.role === 'standby' ? 'standby of' : 'writable, with a standby at';
+  const lag = site.lagSeconds === null ? 'unknown' : `${site.lagSeconds.toFixed(1)} s`;
+  return [`site: ${role} ${site.peer}; lag ${lag}`];
 }
 
 /**

@@ -31,6 +31,17 @@ const keylessWarnings = (
       `table while it runs: ${statement}`,
   }));
 
+/** A standby with this much lag is worth a warning, in seconds. */
+const SITE_LAG_SECONDS = 30;
+
+/** A standby reports its own trouble in its situation. */
+function siteWarnings(site: OperatorView['site']): readonly Warning[] {
+  if (site?.role !== 'active' || (site.lagSeconds ?? Infinity) < SITE_LAG_SECONDS) return [];
+  const state = site.problem === null ? 'lags' : `is unreachable (${site.problem})`;
+  const remedy = 'Run npx holdfast status there. If it is gone, run npx holdfast site remove here.';
+  return [{ reason: `The standby site at ${site.peer} ${state}.`, remedy }];
+}
+
 /** Returns the warnings of all shards, by the ID of the doctor's check. */
 export function warningsOf(status: StatusView): Readonly<Record<string, readonly Warning[]>> {
   const { operator, shards = [], warnings: placement = [] } = status;
@@ -52,6 +63,7 @@ export function warningsOf(status: StatusView): Readonly<Record<string, readonly
         keylessWarnings(keylessTables, ` on shard ${shard}`),
       ),
     ],
+    site: siteWarnings(operator?.site),
     events: [operator, ...shards].some((one) => one?.eventsHeld === true) ? [HELD_EVENTS] : [],
   };
 }

@@ -1,5 +1,6 @@
-import type { Repair } from '../../decide/decision.ts';
+import type { Repair, StandbyStep } from '../../decide/decision.ts';
 import { commitNothing } from '../../mysql/epoch-row.ts';
+import { runStep } from '../../site/act.ts';
 import { controlOf, forTask, type Context, type Rejoining } from '../context.ts';
 import { detach, stopWrites } from '../demote.ts';
 import { adoptClone } from './adopt-clone.ts';
@@ -77,6 +78,12 @@ export class Repairs {
     this.#begin([member, primary], `${action}: ${reason}`, (context, task) =>
       this.#repair(context, repair, { ...task, primary }),
     );
+  }
+
+  /** Like {@link begin}, on a standby site. */
+  beginStep(step: StandbyStep): void {
+    const { member, action, reason } = step;
+    this.#begin([member], `${action}: ${reason}`, (context, task) => runStep(context, step, task));
   }
 
   /** Takes over each running CLONE that no repair is watching. */

@@ -32,12 +32,11 @@ export function planSwitchover(
   const { switchover, leaving } = observation;
   const { name } = primary;
   if (switchover !== undefined && switchover.to !== name) {
-    const { to } = switchover;
-    return handOver(observation, primary, {
-      situation: 'switchover',
-      to,
-      reason: `an administrator requested a switchover to ${to ?? 'another member'}`,
-    });
+    const { to, site } = switchover;
+    const target = site === undefined ? (to ?? 'another member') : 'the other site';
+    const reason = `an administrator requested a switchover to ${target}`;
+    const plan = handOver(observation, primary, { situation: 'switchover', to, reason });
+    return plan.kind === 'failover' && site !== undefined ? { ...plan, site } : plan;
   }
   if (leaving.includes(name)) {
     const reason = `${name} is about to be stopped`;

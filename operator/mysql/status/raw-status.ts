@@ -4,6 +4,7 @@ export interface RawReceiver {
   readonly state: string;
   readonly host: string;
   readonly port: number;
+  readonly user?: string;
   readonly auto: string;
   readonly received: string;
   readonly errorNumber: number;

@@ -7,6 +7,7 @@ import {
 import { isSameLineage, lineageOf } from '../../../common/mysql/lineage.ts';
 import { isSameEndpoint } from '../../../common/mysql/members.ts';
 import { promiserOf } from '../../../common/mysql/promiser.ts';
+import { FIRST_SITE, parseWriter, SITE_USER } from '../../../common/mysql/sites.ts';
 import type { ProxyRoute } from '../../../common/mysql/sync-proxy.ts';
 import { readMark } from '../../../common/mysql/unlogged-mark.ts';
 import { EPOCH_CHANNEL, EPOCH_TABLE, FENCED_HOST, USERS } from '../../../common/names.ts';
@@ -35,6 +36,7 @@ const RECEIVER = `(SELECT ${jsonObject({
   state: 's.SERVICE_STATE',
   host: 'c.HOST',
   port: 'c.PORT',
+  user: 'c.USER',
   auto: 'c.AUTO_POSITION',
   received: 's.RECEIVED_TRANSACTION_SET',
   errorNumber: 's.LAST_ERROR_NUMBER',
@@ -232,8 +234,11 @@ function readStatus(raw: RawStatus, members: number, routes: readonly ProxyRoute
   const { durability, guarantor, skipsSyncs } = readDurability(raw);
   const route = routes.find(({ proxy }) => isSameEndpoint(proxy, receiver));
   const isProxied = route !== undefined;
-  // A fenced member acknowledges nothing, and sync_relay_log is set before it connects again.
-  const isSyncOptional = skipsSyncs || isProxied || receiver.host === FENCED_HOST;
+  const isFenced = receiver.host === FENCED_HOST;
+  const isToPeer = receiver.user === SITE_USER && !isFenced;
+  // A fenced or standby member acknowledges nothing, and sync_relay_log is set before it connects
+  // to a primary.
+  const isSyncOptional = skipsSyncs || isProxied || isFenced || isToPeer;
   return {
     serverUuid: raw.serverUuid,
     version: raw.version.replace(/-.*/, ''),
@@ -250,9 +255,9 @@ function readStatus(raw: RawStatus, members: number, routes: readonly ProxyRoute
     guarantor,
     skipsSyncs,
     syncPeriod: raw.durable.sync_relay_log,
-    receiver: readReceiver(receiver, route),
+    receiver: { ...readReceiver(receiver, route), ...(isToPeer && { isToPeer }) },
     applier: withCrashes(readApplier(raw), raw, { executed, wroteSinceStart }),
-    row: raw.row ?? undefined,
+    row: readRow(raw),
     hasOldTable: false,
     promise: readPromise(raw),
     isGivenUp,
@@ -262,6 +267,12 @@ function readStatus(raw: RawStatus, members: number, routes: readonly ProxyRoute
     unsafe: unsafeSettings(raw.durable, members, isSyncOptional),
     ...readActivity(raw),
   };
+}
+
+function readRow({ row }: RawStatus): MemberStatus['row'] {
+  if (row === null) return undefined;
+  const { site, member } = parseWriter(row.member);
+  return { ...row, member, ...(site !== FIRST_SITE && { site }) };
 }
 
 const readActivity = ({

@@ -15,6 +15,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Sources } from '../../../common/config/load.ts';
 import type { Settings } from '../../../common/config/settings.ts';
 import { Problem } from '../../../common/errors/problem.ts';
+import { quorum } from '../../../common/mysql/members.ts';
 import { API_PATH, LOOPBACK } from '../../../common/names.ts';
 import { builtInToken } from '../../../common/security/api-token.ts';
 import { ask } from '../../../common/system/http.ts';
@@ -32,11 +33,12 @@ import { gatewayAddress } from '../gateway.ts';
 import { Links } from '../links/links.ts';
 import { linkPortFrom } from '../links/partitions.ts';
 import { storedShards } from '../shards/paths.ts';
+import { hasOtherSite } from '../site/record.ts';
 import { bringUp, refuseSecond } from '../stack/bring-up.ts';
 import { localConfig } from '../stack/config.ts';
 import { dashboardLink } from '../stack/dashboard.ts';
 import { readSecrets } from '../stack/data-directory.ts';
-import { pathsIn, portsFrom } from '../stack/layout.ts';
+import { pathsIn, portsFrom, COUNTS } from '../stack/layout.ts';
 import { withScaledCounts } from '../stack/scaled-counts.ts';
 import type { Stack } from '../stack/stack.ts';
 
@@ -130,6 +132,10 @@ async function untilReady(stack: Stack, display: Display, signal: AbortSignal): 
     const { databaseOnly } = stack.config.settings;
     const report = (step: string): void => display.progress.busy('shards', step);
     await unlessAborted(stack.startShards(report), signal);
+    if (await startsAsStandby(stack, signal)) {
+      stack.startReconciler();
+      return display.ready(`${stack.ready()}: standby site`);
+    }
     if (!databaseOnly) await firstWrite(stack, signal);
     while (!stack.servesSql) await sleep(50, undefined, { signal });
     await unlessAborted(stack.growShards(report), signal).catch((error: unknown) => {
@@ -148,6 +154,22 @@ async function untilReady(stack: Stack, display: Display, signal: AbortSignal): 
     await watching;
   }
 }
+
+/** Waits until a site has a primary, or as a standby has a quorum of members with data. */
+async function startsAsStandby(stack: Stack, signal: AbortSignal): Promise<boolean> {
+  if (!hasOtherSite(stack.dataDir)) return false;
+  for (;;) {
+    const { operator, processes } = await stack.status();
+    if (typeof operator?.primary === 'string') return false;
+    const copies = operator?.members.filter(({ counts, work }) => counts && work === null) ?? [];
+    const isUp = processes.every(({ kind, state }) => kind !== 'gateway' || state === 'running');
+    if (operator?.site?.role === 'standby' && copies.length >= quorum(COUNTS.mysql) && isUp)
+      return true;
+    await sleep(STANDBY_POLL_MS, undefined, { signal });
+  }
+}
+
+const STANDBY_POLL_MS = 250;
 
 /**
  * Waits for `work`, but throws as soon as the signal aborts. An abort does not cancel `work`, which

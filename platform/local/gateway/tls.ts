@@ -21,12 +21,18 @@ export const pemFilesOf = ({ certificate, key }: PemFiles): PemFiles | undefined
     ? undefined
     : { certificate: pathFrom(certificate), key: pathFrom(key || certificate) };
 
+/** The paths of the generated CA certificate, and of the gateway's certificate with its key. */
+export const generatedFiles = (dataDir: string): Readonly<Record<'ca' | 'server', string>> => ({
+  ca: join(dataDir, DIRECTORY, 'ca.pem'),
+  server: join(dataDir, DIRECTORY, 'server.pem'),
+});
+
 export const ownCertificate = ({ gateway }: Settings): PemFiles | undefined =>
   pemFilesOf(gateway.tls);
 
 /** The certificate and key files that the gateways use: the user's, or else the generated ones. */
 export function gatewayCertificate(dataDir: string, settings: Settings): PemFiles {
-  const generated = join(dataDir, DIRECTORY, 'server.pem');
+  const generated = generatedFiles(dataDir).server;
   return ownCertificate(settings) ?? { certificate: generated, key: generated };
 }
 
@@ -35,7 +41,7 @@ export function gatewayCertificate(dataDir: string, settings: Settings): PemFile
  * certificate.
  */
 export const gatewayCaFile = (dataDir: string, { gateway }: Settings): string | undefined =>
-  gateway.tls.certificate === '' ? join(dataDir, DIRECTORY, 'ca.pem') : undefined;
+  gateway.tls.certificate === '' ? generatedFiles(dataDir).ca : undefined;
 
 function isUsable(files: PemFiles): boolean {
   try {

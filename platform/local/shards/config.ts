@@ -3,6 +3,7 @@ import { setAt } from '../../../common/config/tree.ts';
 import { furtherShards, shardRepository } from '../../../common/deployment/shard-names.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { membersText } from '../../../common/mysql/members.ts';
+import { checkSiteSettings, hasOtherSite } from '../site/record.ts';
 import { NO_API, type LocalConfig } from '../stack/config.ts';
 import { checkPath, readSecrets } from '../stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';
@@ -66,6 +67,7 @@ export function checkShards(
       `The shard in ${next} has had data, and is missing. Put that directory back, or see "A lost shard" in docs/guides/shards.md.`,
       { code: 'INVALID_DATA_DIRECTORY' },
     );
+  if (hasOtherSite(dataDir)) checkSiteSettings(settings, count);
   const conflict = shardConflict(settings, count);
   if (conflict !== undefined)
     throw new Problem(`${count} ${conflict}.`, { code: 'INVALID_CONFIG' });

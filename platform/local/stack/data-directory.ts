@@ -120,7 +120,8 @@ export function openDataDirectory(dataDir: string): void {
   }
 }
 
-function describe(dataDir: string): void {
+/** Marks the directory as holdfast's. It must have its passwords already. */
+export function describe(dataDir: string): void {
   const { description, secrets } = pathsIn(dataDir);
   const createdAt = new Date().toISOString();
   writeJson(description, { format: FORMAT, createdAt }, `${secrets}.description`);

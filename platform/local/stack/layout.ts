@@ -174,6 +174,8 @@ export const pathsIn = (dataDir: string) =>
     description: join(dataDir, 'holdfast.json'),
     secrets: join(dataDir, 'secrets.json'),
     initializedMark: join(dataDir, 'initialised'),
+    /** Which of two sites this is, and where the other one is. */
+    site: join(dataDir, 'site.json'),
     /** The binary log archive, and full backups in progress. */
     backup: join(dataDir, 'backup'),
     /** Which MySQL each member runs, during and after `holdfast upgrade-mysql`. */

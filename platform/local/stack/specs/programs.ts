@@ -25,6 +25,7 @@ import { settingsFileIn } from '../../backup/settings-file.ts';
 import { accessVariables, certificateDirectory } from '../../edge.ts';
 import { gatewayAddress, gatewayMetricsEndpoints, interruptGateway } from '../../gateway.ts';
 import { configureGateway, writeVariables } from '../../gateway/settings.ts';
+import { generatedFiles } from '../../gateway/tls.ts';
 import { gatewayVariables, reloadable } from '../../gateway/variables.ts';
 import { membersForOperator, membersForWeb, redisSettings } from '../../links/addresses.ts';
 import { publishRedisAddresses } from '../../redis/addresses.ts';
@@ -133,6 +134,8 @@ export function operatorSpec({ dataDir, config, secrets }: StackDependencies): P
     MYSQL_OPERATOR_PASSWORD: secrets.mysql.operator,
     MYSQL_REPLICATION_PASSWORD: secrets.mysql.replication,
     INITIALISED_MARK: pathsIn(dataDir).initializedMark,
+    SITE_FILE: pathsIn(dataDir).site,
+    GATEWAY_CA_FILE: generatedFiles(dataDir).ca,
     HISTORY_FILE: pathsIn(dataDir).history.operator,
     SHARD: String(config.shard?.number ?? 0),
     ...(config.settings.backup.enabled && { BACKUPS: 'on' }),

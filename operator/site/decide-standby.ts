@@ -1,0 +1,189 @@
+import {
+  abbreviateGtidSet,
+  contains,
+  count,
+  union,
+  EMPTY_GTID_SET,
+  type GtidSet,
+} from '../../common/gtid/set.ts';
+import { endpointsText, quorum } from '../../common/mysql/members.ts';
+import type { Decision, StandbyStep } from '../decide/decision.ts';
+import {
+  everything,
+  responding,
+  type ClusterObservation,
+  type EpochRow,
+  type MemberObservation,
+  type ReachableMember,
+} from '../decide/observation.ts';
+import { counts } from '../decide/quorum.ts';
+import { isHeld } from '../decide/repair/unlogged.ts';
+import { needsDemotion } from '../decide/roles.ts';
+import { activePeerOf, peerStatusOf, type SiteObservation } from './observation.ts';
+
+/* What each member of a standby site needs in order to follow the other site. */
+
+export const PROMOTE = 'npx holdfast site promote --accept-loss';
+
+interface Standby {
+  readonly members: readonly MemberObservation[];
+  readonly site: SiteObservation;
+  /** The highest epoch row, which is final. Undefined while no member has data. */
+  readonly row: EpochRow | undefined;
+}
+
+/** The member's transactions that the writable site lacks. */
+export const divergenceOf = ({ status }: ReachableMember, site: SiteObservation): GtidSet =>
+  activePeerOf(site)?.extra.get(status.serverUuid) ?? EMPTY_GTID_SET;
+
+const needsSeed = ({ status }: ReachableMember): boolean =>
+  status.isGivenUp || status.row === undefined;
+
+/** Why replication cannot give the member the writable site's data. */
+function whyOutdated(member: ReachableMember, site: SiteObservation): string | undefined {
+  const peer = activePeerOf(site);
+  if (peer === undefined) return undefined;
+  if (divergenceOf(member, site).size > 0) return 'it has transactions that the other site lacks';
+  if (member.status.gap !== undefined) return member.status.gap;
+  if (member.status.mark.generation !== peer.generation)
+    return 'it lacks the data that "holdfast data keep" kept on the other site';
+  return member.status.receiver.state === 'on' || contains(everything(member), peer.purged)
+    ? undefined
+    : 'it needs binary logs that the other site has purged';
+}
+
+/** Whether the site could still be promoted, with the same transactions, after this member's wipe. */
+export function isDispensable(
+  { name, status }: ReachableMember,
+  { members, site }: Omit<Standby, 'row'>,
+): boolean {
+  const others = responding(members).filter(
+    (one) => one.name !== name && counts(one) && divergenceOf(one, site).size === 0,
+  );
+  return !isHeld(status) && others.length >= quorum(members.length);
+}
+
+/** Seeds one member at a time, so that all but the first are cloned within the site. */
+function seeding(member: ReachableMember, standby: Standby): StandbyStep | undefined {
+  const { members, site, row } = standby;
+  const waiting = responding(members).filter(needsSeed);
+  const isBusy = members.some(
+    (one) => one.work !== undefined && !responding([one]).some(counts) && one.name !== member.name,
+  );
+  if (waiting[0] !== member || isBusy) return undefined;
+  const donor = responding(members).find(
+    (one) =>
+      !needsSeed(one) &&
+      one.status.row?.epoch === row?.epoch &&
+      one.status.applier.error === '' &&
+      whyOutdated(one, site) === undefined,
+  );
+  if (donor === undefined && activePeerOf(site) === undefined) return undefined;
+  if (donor !== undefined && (!counts(donor) || donor.status.offline)) return undefined;
+  const reason = member.status.isGivenUp ? 'its data is being replaced' : 'it has no data yet';
+  return { member: member.name, action: 'seed', reason, donor: donor?.name };
+}
+
+function stepFor(member: ReachableMember, standby: Standby): StandbyStep | undefined {
+  const { name, status } = member;
+  const { site, row } = standby;
+  if (needsSeed(member)) return seeding(member, standby);
+  const outdated = whyOutdated(member, site);
+  if (outdated !== undefined) {
+    const isFirst =
+      responding(standby.members).find(
+        (one) => whyOutdated(one, site) !== undefined && isDispensable(one, standby),
+      ) === member;
+    if (isFirst) return { member: name, action: 'give up', reason: outdated };
+    const isClosed = status.offline && status.receiver.state === 'off' && !needsDemotion(status);
+    const mustClose = divergenceOf(member, site).size > 0 && !isClosed;
+    return mustClose ? { member: name, action: 'close', reason: outdated } : undefined;
+  }
+  const isCurrent = status.row?.epoch === row?.epoch;
+  const isContained = peerStatusOf(site)?.extra.get(status.serverUuid)?.size === 0;
+  // The gateway streams from such members, so none may lack a handover that has yet to be sent.
+  const mayFollow = isCurrent || (isContained && activePeerOf(site) !== undefined);
+  const reason = mayFollow ? whyFollow(member, isCurrent, isContained) : undefined;
+  if (reason === undefined) return undefined;
+  return { member: name, action: 'follow', reason, receives: isContained, counts: isCurrent };
+}
+
+function whyFollow(
+  { status }: ReachableMember,
+  isCurrent: boolean,
+  isContained: boolean,
+): string | undefined {
+  const { receiver, applier } = status;
+  if (!receiver.isToPeer || needsDemotion(status)) return 'it does not follow the other site yet';
+  if (applier.error !== '')
+    return isContained ? `its applier stopped: ${applier.error.slice(0, 200)}` : undefined;
+  if (!applier.running) return 'its replication applier thread is stopped';
+  if (isContained && receiver.state === 'off') return 'its replication receiver thread is stopped';
+  if (isCurrent && (status.promise?.own !== true || status.isMarkedErrant))
+    return 'it does not count toward the quorum yet';
+  return status.offline ? 'it is in offline_mode' : undefined;
+}
+
+function describeMember(member: MemberObservation, site: SiteObservation): string | undefined {
+  const [there] = responding([member]);
+  if (member.work !== undefined) return `${member.name}: ${member.work}`;
+  if (there === undefined) return `${member.name} is unreachable`;
+  if (needsSeed(there)) return `${member.name} waits for its copy of the data`;
+  const { receiver } = there.status;
+  const isReceiving = receiver.state === 'on' || activePeerOf(site) === undefined;
+  const problem =
+    whyOutdated(there, site) ??
+    (isReceiving ? undefined : `it is not connected ${receiver.error.slice(0, 200)}`.trim());
+  return problem && `${member.name}: ${problem}`;
+}
+
+/** Why no site is known to accept writes. */
+function describePeer({ site, row }: Standby): { reason: string; remedy?: string } | undefined {
+  const { contact } = site;
+  if (contact.kind === 'not polled') return { reason: 'the other site has not been polled yet' };
+  if (contact.kind === 'responds' && contact.status.isActive) return undefined;
+  const state =
+    contact.kind === 'responds' ? 'has no primary' : `is unreachable (${contact.problem})`;
+  return {
+    reason: `the other site ${state}`,
+    ...(row && { remedy: `If it is lost, make this site writable: ${PROMOTE}.` }),
+  };
+}
+
+/** Plans the next steps on a standby site of which a quorum responds. */
+export function planStandby(
+  { members }: ClusterObservation,
+  site: SiteObservation,
+  row: EpochRow | undefined,
+): Decision {
+  const standby = { members, site, row };
+  const reachable = responding(members);
+  const steps = reachable
+    .filter(({ work }) => work === undefined)
+    .flatMap((member) => stepFor(member, standby) ?? []);
+  const diverged = reachable
+    .filter((one) => !needsSeed(one) && !isDispensable(one, standby))
+    .map((one) => divergenceOf(one, site))
+    .reduce((all, one) => union(all, one), EMPTY_GTID_SET);
+  if (diverged.size > 0)
+    return {
+      kind: 'standby',
+      situation: 'diverged',
+      reason: `this site has ${count(diverged)} transactions that the writable site lacks: ${abbreviateGtidSet(diverged)}`,
+      remedy: 'To save their binary logs and copy the other site, run npx holdfast site rejoin.',
+      steps,
+    };
+  const peer = describePeer(standby);
+  const trouble = [
+    ...(peer === undefined ? [] : [peer.reason]),
+    ...steps.map(({ member, reason }) => `${member}: ${reason}`),
+    ...members
+      .filter(({ name }) => steps.every(({ member }) => member !== name))
+      .flatMap((member) => describeMember(member, site) ?? []),
+  ];
+  if (trouble.length > 0)
+    return { kind: 'standby', situation: 'degraded', ...peer, reason: trouble.join('; '), steps };
+  const address = endpointsText(site.peer === undefined ? [] : [site.peer]);
+  const reason = `this site is a standby, and all members replicate from ${address}`;
+  return { kind: 'standby', situation: 'healthy', reason, steps };
+}

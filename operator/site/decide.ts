@@ -1,0 +1,119 @@
+import { quorum } from '../../common/mysql/members.ts';
+import { FIRST_SITE } from '../../common/mysql/sites.ts';
+import type { Decision } from '../decide/decision.ts';
+import { highestRow } from '../decide/epoch.ts';
+import { planFailover } from '../decide/failover/plan-failover.ts';
+import {
+  hasAppliedAll,
+  responding,
+  type ClusterObservation,
+  type EpochRow,
+  type MemberObservation,
+  type ReachableMember,
+} from '../decide/observation.ts';
+import { counts } from '../decide/quorum.ts';
+import { servingPrimary } from '../decide/roles.ts';
+import { planStandby } from './decide-standby.ts';
+import { activePeerOf, type SiteObservation } from './observation.ts';
+
+/* Decides whether this site may have a primary. docs/internals/sites.md has the reasons. */
+
+export const siteOf = (row: EpochRow | undefined): string => row?.site ?? FIRST_SITE;
+
+export const isHandover = ({ member }: EpochRow): boolean => member === '';
+
+/** Whether the members that respond leave the writes to the other site. */
+export function isStandby({ members, site }: ClusterObservation): boolean {
+  const row = highestRow(responding(members));
+  return site?.peer !== undefined && (row === undefined || siteOf(row) !== site.id);
+}
+
+/** @param decideWithin the decision of a site that may accept writes */
+export function decideAmongSites(
+  observation: ClusterObservation,
+  decideWithin: (observation: ClusterObservation) => Decision,
+): Decision {
+  const { members, site } = observation;
+  const row = highestRow(responding(members));
+  if (site?.peer === undefined)
+    return refuseWithoutPeer(members, site?.id ?? FIRST_SITE) ?? decideWithin(observation);
+  if (!isStandby(observation)) return unlessDeposed(observation, site, decideWithin(observation));
+  const reachable = responding(members);
+  if (reachable.length < quorum(members.length)) {
+    const reason = `only ${reachable.length} of ${members.length} members respond`;
+    return { kind: 'wait', situation: 'no-primary', reason };
+  }
+  // Such a relay log can have a later epoch row, which names this site again.
+  const applying = reachable.filter(hasOwnBacklog);
+  if (applying.length > 0) {
+    const reason = 'the last transactions of this site are being applied';
+    const steps = applying.map(({ name }) => ({ member: name, action: 'apply' as const, reason }));
+    return { kind: 'standby', situation: 'no-primary', reason, steps };
+  }
+  if (row === undefined || !isHandover(row) || isFinal(row, members))
+    return planStandby(observation, site, row);
+  const reason = 'the handover to the other site was interrupted';
+  return handingOver(planFailover(observation, 'half-done', { reason }), siteOf(row));
+}
+
+const hasOwnBacklog = ({ status }: ReachableMember): boolean =>
+  !status.receiver.isToPeer &&
+  !status.isGivenUp &&
+  status.applier.error === '' &&
+  !hasAppliedAll(status);
+
+const handingOver = (decision: Decision, site: string): Decision =>
+  decision.kind === 'failover' ? { ...decision, site } : decision;
+
+/**
+ * Whether every later election on this site will find a handover. A member follows the other site
+ * only after an operator has established that.
+ */
+function isFinal({ epoch }: EpochRow, members: readonly MemberObservation[]): boolean {
+  const having = responding(members).filter(({ status }) => status.row?.epoch === epoch);
+  const bound = having.filter((one) => counts(one) && (one.status.promise?.epoch ?? 0) <= epoch);
+  return (
+    bound.length >= quorum(members.length) || having.some(({ status }) => status.receiver.isToPeer)
+  );
+}
+
+/** Gives way to a site that an administrator has promoted by force. */
+function unlessDeposed(
+  observation: ClusterObservation,
+  site: SiteObservation,
+  decision: Decision,
+): Decision {
+  const { members } = observation;
+  const primary = servingPrimary(members);
+  if (site.contact.kind === 'not polled' && decision.kind === 'failover' && primary === undefined) {
+    const reason = 'checking whether the other site has been promoted';
+    return { kind: 'wait', situation: 'no-primary', reason };
+  }
+  const { peer, id } = site;
+  const theirs = activePeerOf(site)?.epoch ?? -1;
+  const own = highestRow(members)?.epoch ?? 0;
+  if (peer === undefined || theirs < own || (theirs === own && peer.id < id)) return decision;
+  if (decision.kind === 'failover' || primary === undefined) return handingOver(decision, peer.id);
+  const reason = `the other site accepts writes in the later epoch ${theirs}`;
+  const why = { reason, from: primary.name, isOpen: true, drain: true };
+  return handingOver(planFailover(observation, 'deposed', why), peer.id);
+}
+
+/** Keeps an installation that has lost its record of the sites from becoming a second writable one. */
+function refuseWithoutPeer(
+  members: readonly MemberObservation[],
+  id: string,
+): Decision | undefined {
+  const row = highestRow(members);
+  const isForeign = responding(members).some(
+    ({ status }) => status.row?.epoch === row?.epoch && status.receiver.isToPeer,
+  );
+  if (row === undefined || (siteOf(row) === id && !isForeign)) return undefined;
+  if (servingPrimary(members) !== undefined) return undefined;
+  return {
+    kind: 'refuse',
+    situation: 'no-primary',
+    reason: 'the members belong to one of two sites, but the operator has no record of the sites',
+    remedy: 'Restore site.json in the data directory, and restart the stack.',
+  };
+}
