@@ -18,7 +18,13 @@ type Client = 'anyone' | 'node' | 'mysql-client' | 'metrics-client' | 'applicati
  * Servers that are not holdfast workloads. Such a server might run outside any pod, so
  * NetworkPolicies match only its port.
  */
-type Server = 'name-server' | 'api-server' | 'repository' | 'identity-provider' | 'keepalived';
+type Server =
+  | 'other-site'
+  | 'name-server'
+  | 'api-server'
+  | 'repository'
+  | 'identity-provider'
+  | 'keepalived';
 
 /** The label of pods, and namespaces, that may use MySQL or the metrics. */
 export const CLIENT_LABEL = 'holdfast/client';
@@ -191,6 +197,13 @@ function toRepository(
   return [...storage, ...identity];
 }
 
+/** Within one cluster, policies see the pod's port instead of a NodePort. */
+const toOtherSite = (peerPort: number): readonly Connection[] =>
+  [...new Set([peerPort, PORTS.gateway])].flatMap((port): Connection[] => [
+    { from: 'mysql', to: 'other-site', port, why: 'replication and CLONE' },
+    { from: 'operator', to: 'other-site', port, why: 'its role and its GTID set' },
+  ]);
+
 /** All network connections that the NetworkPolicies allow with these settings. */
 export const connectionsFor = ({
   backup,
@@ -198,6 +211,7 @@ export const connectionsFor = ({
   edge,
   gateway,
   readers,
+  site,
   cluster,
   databaseOnly,
 }: Settings): readonly Connection[] => [
@@ -222,6 +236,7 @@ export const connectionsFor = ({
     ? [...names('backup'), ...BACKUP_CONNECTIONS, ...toRepository('backup', backup)]
     : []),
   ...(readers.replicas > 0 ? [...names('reader'), ...READER_CONNECTIONS] : []),
+  ...(site.peerPort === 0 ? [] : toOtherSite(site.peerPort)),
   ...toRepository('mysql', restore),
 ];
 

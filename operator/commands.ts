@@ -1,13 +1,13 @@
 import { OPERATOR_API } from '../common/deployment/operator-api.ts';
 import { RequestError } from '../common/errors/api-error.ts';
 import { count, formatGtidSet } from '../common/gtid/set.ts';
-import { parseEndpoints } from '../common/mysql/members.ts';
+import { parseEndpoints, type Endpoint } from '../common/mysql/members.ts';
 import type { JsonResponse, CommandHandler } from '../common/system/status-server.ts';
 import type { Context } from './act/context.ts';
 import { finishPending, verify, type Comparing } from './compare/commands.ts';
 import { checkNotHeld, discard, keep, type DataCommand } from './data-commands.ts';
 import type { ControlLoop } from './loop.ts';
-import { invite, promoteSite, rejoinSite, remove, switchSites } from './site/commands.ts';
+import { invite, promoteSite, rejoinSite, remove, switchSites, move } from './site/commands.ts';
 import { runSwitchover, switchover } from './switchover.ts';
 
 /**
@@ -34,15 +34,19 @@ export const commandsOf = (
   [OPERATOR_API.keepData]: (body) => keep(context, loop, dataCommand(context, loop, body)),
   [OPERATOR_API.discardData]: (body) => discard(context, loop, dataCommand(context, loop, body)),
   [OPERATOR_API.failover]: (body) => failover(loop, readText(body, 'plan')),
-  [OPERATOR_API.inviteSite]: (body) => {
-    const [address = { host: '', port: 0 }] = parseEndpoints(readText(body, 'address') ?? '');
-    return invite(context, loop, address);
-  },
+  [OPERATOR_API.inviteSite]: (body) => invite(context, loop, addressIn(body)),
+  [OPERATOR_API.moveSite]: (body) => move(context, addressIn(body)),
   [OPERATOR_API.removeSite]: () => remove(context, loop),
   [OPERATOR_API.switchSite]: () => switchSites(context, loop),
   [OPERATOR_API.promoteSite]: (body) => promoteSite(context, loop, isConfirmed(body)),
   [OPERATOR_API.rejoinSite]: (body) => rejoinSite(context, loop, isConfirmed(body)),
 });
+
+function addressIn(body: unknown): Endpoint {
+  const [address] = parseEndpoints(readText(body, 'address') ?? '');
+  if (address === undefined) throw new RequestError('INVALID_ARGUMENT', '"address" is missing.');
+  return address;
+}
 
 const isConfirmed = (body: unknown): boolean => readText(body, 'confirm') === 'yes';
 

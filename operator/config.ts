@@ -150,6 +150,12 @@ const KUBERNETES = {
     fallback: '',
     meaning: 'set once an operator has found no pod of an incompatible release',
   },
+  site: {
+    variable: 'SITE',
+    parse: text,
+    fallback: '',
+    meaning: 'the record of the two sites as JSON, for use while the API server is unavailable',
+  },
   certificatesBy: {
     variable: 'CERTIFICATES_BY',
     parse: oneOf(MAKERS),

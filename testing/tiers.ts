@@ -58,6 +58,7 @@ const IDLE_MACHINE_FILES: readonly string[] = [
 const MULTI_CORE_FILES: readonly string[] = [
   'data/backup/restore/restore.integration.*',
   'cli/readme.integration.*',
+  'testing/sites/*',
   'testing/simulation/*.property.*',
 ];
 

@@ -15,6 +15,7 @@ import {
   STATE_CONFIG_MAP,
   VIRTUAL_IP_CONFIG_MAP,
   WORKLOADS,
+  STATE_KEYS,
 } from '../../common/deployment/kubernetes.ts';
 import { commandLineOf, commandOf } from '../../common/deployment/programs.ts';
 import { EXPANDABLE_CLAIMS } from '../../common/deployment/volumes.ts';
@@ -84,6 +85,11 @@ export const OPERATOR_RULES: V1PolicyRule[] = [
   rule('apps', 'statefulsets/scale', ['patch'], [WORKLOADS.redis, WORKLOADS.sentinel]),
 ];
 
+const SITE_VARIABLE: V1EnvVar = {
+  name: 'SITE',
+  valueFrom: { configMapKeyRef: { name: STATE_CONFIG_MAP, key: STATE_KEYS.site, optional: true } },
+};
+
 const environmentOf = (settings: Settings): V1EnvVar[] => [
   variable('PLATFORM', 'kubernetes'),
   LOOKUP_THREADS,
@@ -108,6 +114,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
     ? [caVariable('mysql', settings, 'optional')]
     : [caVariable('mysql', settings), variable('CERTIFICATES_BY', 'others')]),
   admissionVariable('optional'),
+  ...(settings.site.peerPort === 0 ? [] : [SITE_VARIABLE]),
 ];
 
 const containerOf = (settings: Settings, variables: readonly V1EnvVar[]): V1Container => ({

@@ -276,6 +276,14 @@ function backupAlerts({ settings, namespace, minutes }: Scope): readonly Alert[]
   ];
 }
 
+const standbyAlert = ({ namespace, minutes }: Scope): Alert => ({
+  name: 'HoldfastStandbyBehind',
+  severity: 'warning',
+  expr: `min(holdfast_operator_site_lag_seconds${selector(namespace)}) > ${minutes(1)}`,
+  forSeconds: minutes(5),
+  summary: 'The standby site lags by over a minute, or the sites cannot reach each other.',
+});
+
 function readerAlert({ settings, namespace, minutes }: Scope): Alert {
   const metric = (name: string): string => `holdfast_reader_${name}${selector(namespace)}`;
   const isCurrent = `${metric('lag_seconds')} <= ${settings.readers.delaySeconds + minutes(15)}`;
@@ -331,6 +339,7 @@ export function alertsFor(scope: Scope): readonly Alert[] {
         ]
       : []),
     ...processAlerts(scope),
+    standbyAlert(scope),
     ...(components.includes('reader') ? [readerAlert(scope)] : []),
     ...(components.includes('web') ? apiAlerts(scope) : []),
     ...(components.includes('backup') ? backupAlerts(scope) : []),

@@ -1,6 +1,7 @@
 # Readiness of a MySQL pod. It is ready as a primary that takes writes, or as a replica that lets
 # clients in, is connected, can acknowledge, and is less than a second behind. For WARM_UP_SECONDS
 # after its start, a replica must also have reloaded its buffer pool.
+# A member of a standby site is ready whenever it lets clients in, even without the other site.
 # The caller loads mysql-client.sh first.
 
 # Returns "ready", or the reason why not. Both times are from the primary's clock.
@@ -8,6 +9,9 @@ readiness_query="SELECT CASE
   WHEN @@GLOBAL.offline_mode THEN 'closed'
   WHEN NOT @@GLOBAL.super_read_only AND NOT @@GLOBAL.read_only THEN
     IF(@@GLOBAL.rpl_semi_sync_source_enabled, 'ready', 'writable, but semi-synchronous replication is off')
+  WHEN EXISTS (
+    SELECT 1 FROM performance_schema.replication_connection_configuration
+    WHERE channel_name = '' AND user = 'holdfast_site' AND host <> 'fenced.invalid') THEN 'ready'
   WHEN NOT EXISTS (
     SELECT 1 FROM performance_schema.replication_connection_status
     WHERE channel_name = '' AND service_state = 'ON') THEN 'not connected to a primary'

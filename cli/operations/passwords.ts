@@ -1,11 +1,9 @@
 import { EXIT, print, UsageError, type Where } from '../../common/terminal/command.ts';
-import { refuseWithOtherSite } from '../../platform/local/site/record.ts';
 import { requestOperation } from '../../platform/maintenance/request.ts';
 import { platformAt } from './running-stack.ts';
 
 /** `holdfast passwords change`: rotates the generated MySQL and Redis passwords. */
 export async function change(where: Where): Promise<number> {
-  if (where.target === 'local') refuseWithOtherSite(where.data, 'Changing the passwords');
   const { root, shard } = await platformAt(where).locate();
   if (shard > 0)
     throw new UsageError(

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import type { Sources } from '../../common/config/load.ts';
 import { shardNamespace } from '../../common/deployment/shard-names.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import type { Where } from '../../common/terminal/command.ts';
@@ -19,6 +20,8 @@ function local(where: Where) {
     stack: async () => (await import('../../platform/local/running-stack.ts')).localStack(data),
     backups: (): Promise<typeof Backups> => import('../../platform/local/backup/commands.ts'),
     exporter: async () => (await import('../../platform/local/backup/export.ts')).exporterAt(where),
+    site: async (sources: Sources) =>
+      (await import('../../platform/local/site.ts')).localSite(data, sources),
     shards: async () => (await paths()).storedShards(data),
     /** Returns the location of one of the installation's shards. */
     shard: async (k: number): Promise<Where> => ({
@@ -55,6 +58,8 @@ function kubernetes(where: Where): Platform {
     backups: () => import('../../platform/kubernetes/data/backups.ts'),
     exporter: async () =>
       (await import('../../platform/kubernetes/data/export.ts')).exporterAt(where),
+    site: async () =>
+      (await import('../../platform/kubernetes/site.ts')).kubernetesSite(new Kube(namespace)),
     shards: () => installedShards(new Kube(namespace)),
     shard: (k) => Promise.resolve({ ...where, namespace: shardNamespace(namespace, k) }),
     async locate() {

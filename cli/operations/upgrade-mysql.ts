@@ -5,7 +5,6 @@ import { EXIT, print, UsageError, type Where } from '../../common/terminal/comma
 import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { plainProgress } from '../../common/terminal/progress.ts';
 import { rootOn } from '../../data/import/cluster.ts';
-import { refuseWithOtherSite } from '../../platform/local/site/record.ts';
 import type { Upgrade } from '../../platform/maintenance/installation.ts';
 import type { OperationRecord, RecordStore } from '../../platform/maintenance/record.ts';
 import { refusal, requestOperation } from '../../platform/maintenance/request.ts';
@@ -45,7 +44,6 @@ interface Upgrading extends Checking {
  */
 export async function upgradeMysql(options: Options): Promise<number> {
   if (options.to?.trim() === '') throw new UsageError('--to needs a directory or an image.');
-  if (options.target === 'local') refuseWithOtherSite(options.data, 'Upgrading MySQL');
   const upgrading = await upgradingAt(options);
   const pending = await pendingAt(upgrading, options);
   if (options.rollback === true) return await undo(upgrading, pending, options);

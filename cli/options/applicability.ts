@@ -43,6 +43,9 @@ const COMMAND_RULES: Readonly<Record<string, (invocation: Invocation) => readonl
       'with --check, which reads only the file',
     ],
   ],
+  'site join': ({ target }) => [
+    [target === 'kubernetes', ['--settings', '--set'], 'with --target kubernetes'],
+  ],
   'restore table': inPlaceRules,
   'restore database': inPlaceRules,
   monitoring: ({ operands }) => [

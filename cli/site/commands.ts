@@ -4,15 +4,11 @@ import { LOOPBACK } from '../../common/names.ts';
 import { does, path } from '../options/arguments.ts';
 import { withSettings } from '../settings/commands.ts';
 
-/** A local gateway listens only on this machine, and its certificate has no other names. */
 function gateway(text: string): Endpoint {
-  const [, host = LOOPBACK, digits] = /^(?:(.+):)?(\d+)$/.exec(text.trim()) ?? [];
+  const [, host = '', digits] = /^([\w.-]+):(\d+)$/.exec(text.trim().toLowerCase()) ?? [];
   const port = Number(digits);
-  if (!(port >= 1 && port <= 65_535)) throw new InvalidArgumentError('Expected HOST:PORT.');
-  if ([LOOPBACK, 'localhost'].includes(host)) return { host: LOOPBACK, port };
-  throw new InvalidArgumentError(
-    `The host must be ${LOOPBACK}. Reach another machine through a tunnel.`,
-  );
+  if (port >= 1 && port <= 65_535) return { host: host === 'localhost' ? LOOPBACK : host, port };
+  throw new InvalidArgumentError('Expected HOST:PORT, such as db.example.com:3306.');
 }
 
 /** Declares `holdfast site`. */
@@ -27,7 +23,7 @@ export function addSiteCommands(program: Command): void {
     .requiredOption('--out <file>', 'new file for the passwords and the certificate', path)
     .action(does(async () => (await import('./site.ts')).invite));
   withSettings(site.command('join'))
-    .description('Prepare a new data directory as the standby of another site')
+    .description('Prepare a new data directory or namespace as a standby')
     .argument('<file>', 'the file from holdfast site invite', path)
     .option(
       '--source <address>',
@@ -35,6 +31,11 @@ export function addSiteCommands(program: Command): void {
       gateway,
     )
     .action(does(async () => (await import('./site.ts')).join));
+  site
+    .command('address')
+    .description('Change the address at which this site reaches the other')
+    .argument('<address>', "HOST:PORT of the other site's gateway", gateway)
+    .action(does(async () => (await import('./site.ts')).address));
   site
     .command('switch')
     .description('Hand the writes to the standby without loss, and become its standby')

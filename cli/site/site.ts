@@ -1,36 +1,52 @@
 import type { Sources } from '../../common/config/load.ts';
 import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
-import type { Endpoint } from '../../common/mysql/members.ts';
+import { endpointsText, type Endpoint } from '../../common/mysql/members.ts';
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
-import { readInvitation } from '../../platform/local/site/invitation.ts';
-import { invite as writeInvitation } from '../../platform/local/site/invite.ts';
-import { join as prepareStandby } from '../../platform/local/site/join.ts';
-import { localConfig } from '../../platform/local/stack/config.ts';
+import { readInvitation } from '../../platform/site/invitation.ts';
+import { invite as writeInvitation } from '../../platform/site/invite.ts';
+import { join as prepareStandby } from '../../platform/site/join.ts';
 import { afterConfirmation, sendToOperator } from '../operations/operate.ts';
+import { platformAt, stackAt } from '../operations/running-stack.ts';
 
 const COMMAND_MS = 60_000;
 
 /** `holdfast site invite` */
 export async function invite(
-  { data, out }: Where & { readonly out: string },
+  where: Where & { readonly out: string },
   address: Endpoint,
 ): Promise<number> {
-  await writeInvitation(data, address, out);
-  print(`Wrote ${out}. It has all passwords of this site, so keep it private, and use it once.`);
-  print('Create the standby with: npx holdfast site join FILE --data DIR');
+  await writeInvitation(await platformAt(where).site({}), await stackAt(where), address, where.out);
+  print(`Wrote ${where.out}. It has all passwords of this site, so keep it private.`);
+  print('Create one standby from it with npx holdfast site join.');
   return EXIT.ok;
 }
 
 /** `holdfast site join` */
 export async function join(
-  { data, settings, set, source }: Where & Sources & { readonly source?: Endpoint },
+  where: Where & Sources & { readonly source?: Endpoint },
   file: string,
 ): Promise<number> {
-  await prepareStandby(data, localConfig({ settings, set }), readInvitation(file), source);
-  print(`${data} is now a standby site. Delete ${file}.`);
-  print('To copy the data, run npx holdfast start with the same --data and settings.');
+  const { target, data, namespace, settings, set, source } = where;
+  await prepareStandby(
+    await platformAt(where).site({ settings, set }),
+    readInvitation(file),
+    source,
+  );
+  const next =
+    target === 'local'
+      ? `${data} is now a standby site. Run npx holdfast start with the same --data and settings.`
+      : `The namespace ${namespace} is now a standby site. Install holdfast in it, with site.peerPort.`;
+  print(`${next}\nDelete ${file}: it must not be used again.`);
   return EXIT.ok;
 }
+
+/** `holdfast site address` */
+export const address = (where: Where, peer: Endpoint): Promise<number> =>
+  sendToOperator(where, {
+    path: OPERATOR_API.moveSite,
+    body: { address: endpointsText([peer]) },
+    timeoutMs: COMMAND_MS,
+  });
 
 /** `holdfast site switch` */
 export const switchSites = (where: Where): Promise<number> =>

@@ -16,6 +16,7 @@ import { monitoringViolations } from './sections/monitoring.ts';
 import { podViolations } from './sections/pods.ts';
 import { readerViolations } from './sections/readers.ts';
 import { shardViolations } from './sections/shards.ts';
+import { siteViolations } from './sections/site.ts';
 import { storageViolations } from './sections/storage.ts';
 import { virtualIpViolations } from './sections/virtual-ip.ts';
 import { valueAt } from './tree.ts';
@@ -121,6 +122,7 @@ export const violations = (settings: Settings, platform: Platform): readonly Vio
   ...httpsViolations(settings, platform, PORT_SPAN),
   ...gatewayViolations(settings, platform, PORT_SPAN),
   ...readerViolations(settings, platform),
+  ...siteViolations(settings),
   ...apiViolations(settings, platform),
   ...monitoringViolations(settings.monitoring, platform),
   ...virtualIpViolations(settings.edge.virtualIp, platform),

@@ -27,6 +27,7 @@ import { pods } from './sections/pods.ts';
 import { readers } from './sections/readers.ts';
 import { scheduling } from './sections/scheduling.ts';
 import { shards } from './sections/shards.ts';
+import { site } from './sections/site.ts';
 import { expandableStorage, storage } from './sections/storage.ts';
 import { virtualIp } from './sections/virtual-ip.ts';
 
@@ -310,6 +311,7 @@ export const SCHEMA = section({
   ),
   gateway,
   readers,
+  site,
   databases,
   accounts,
   redis,

@@ -165,6 +165,8 @@ export const EXEC_ROOT_CLIENT = `MYSQL_PWD=$(cat ${PASSWORDS_PATH}/${SECRET.root
 export const STATE_CONFIG_MAP = 'holdfast-state';
 /** The keys of {@link STATE_CONFIG_MAP} that other components read. */
 export const STATE_KEYS = {
+  /** Which of two sites this is, and where the other one is, as JSON. */
+  site: 'site',
   /**
    * The Redis servers as comma-separated HOST:PORT pairs. The API pods mount this key as a file.
    */

@@ -38,6 +38,8 @@ export const OPERATOR_API = {
   discardData: '/data/discard',
   /** Records a standby site, `{ "address": "HOST:PORT" }`, and returns `id` and `standbyId`. */
   inviteSite: '/site/invite',
+  /** Changes the other site's address. Takes the same body as `inviteSite`. */
+  moveSite: '/site/address',
   removeSite: '/site/remove',
   /** Hands the writes to the other site. */
   switchSite: '/site/switch',

@@ -6,6 +6,7 @@ import { GRANTS_TO_GATEWAY, ROUTINES } from './index.ts';
 import { CREATE_LEASE_TABLE } from './leases.ts';
 import { KEY_PLACEHOLDER, TICKET_KEY } from './sessions.ts';
 import { CREATE_ZONE_MARKERS, LOG_TIME_ZONE } from './time-zone.ts';
+import { untilChange } from '../members/primary.ts';
 
 const LIMITS = { deadlineMs: 10_000 };
 const POLL_MS = 1000;
@@ -51,13 +52,18 @@ async function isStillPrimary({ writes, epoch }: Primary): Promise<boolean> {
 
 /**
  * Creates the gateway's missing stored procedures on the primary. Safe to repeat after any failure,
- * and to run concurrently.
+ * and to run concurrently. A standby site gets them by replication.
  * @param topology must connect with the operator's account
  * @throws the MySQL driver's error if a statement fails
  */
 export async function installProcedures(topology: Topology): Promise<void> {
   for (;;) {
-    const primary = await topology.waitForPrimary(new AbortController().signal);
+    const primary = topology.primary();
+    if (primary === undefined && topology.standbys().length > 0) return;
+    if (primary === undefined) {
+      await untilChange(topology, POLL_MS);
+      continue;
+    }
     await createMissing(primary);
     if (await isStillPrimary(primary)) return;
     await sleep(POLL_MS);

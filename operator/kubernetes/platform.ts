@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { labelSelector, LEASE } from '../../common/deployment/kubernetes.ts';
+import { labelSelector, LEASE, TLS_FILES } from '../../common/deployment/kubernetes.ts';
 import { Api, defaultKubeConfig, pathsOf, type Paths } from '../../common/kubernetes-client/api.ts';
 import { USERS } from '../../common/names.ts';
 import { fetchJsonFrom } from '../../common/system/http.ts';
@@ -69,7 +69,7 @@ export async function openKubernetes(
 ): Promise<Host> {
   const { namespace, certificatesBy } = config;
   const paths = pathsOf(namespace);
-  const state = new State(api, paths);
+  const state = new State(api, paths, config.site);
   const certificates = new CertificateReconciler(api, { paths, namespace, mysql: certificatesBy });
   const dependencies = { log, api, namespace, paths, state, certificates };
   const host = new KubernetesHost(config, {
@@ -147,6 +147,12 @@ class KubernetesHost implements Host {
       members,
       hasBackups: config.backups === 'on',
       syncProxies: syncProxiesAt(members, syncProxies),
+      sites: {
+        read: () => state.site,
+        record: (site) => state.recordSite(site),
+        ca: this.ca,
+        caFile: TLS_FILES.ca,
+      },
       notice: (member) => this.#notice(member),
       initialized: () => state.initialized,
       markInitialized: () => state.markInitialized(),

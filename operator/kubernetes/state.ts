@@ -6,10 +6,12 @@ import {
   labelSelector,
   STATE_CONFIG_MAP,
   WORKLOADS,
+  STATE_KEYS,
 } from '../../common/deployment/kubernetes.ts';
 import { hasStatus, type Api, type List, type Paths } from '../../common/kubernetes-client/api.ts';
 import { ignoreMissing } from '../../common/kubernetes-client/client.ts';
 import type { Claim } from '../../common/kubernetes-client/resources.ts';
+import type { Site } from '../../common/mysql/sites.ts';
 
 const NOT_FOUND = 404;
 const YES = 'yes';
@@ -27,7 +29,11 @@ export class State {
   readonly #paths: Paths;
   #initialized: boolean | undefined;
 
-  constructor(api: Api, paths: Paths) {
+  #site: Site | undefined;
+
+  /** @param site the record of the sites, until the ConfigMap has been read */
+  constructor(api: Api, paths: Paths, site = '') {
+    this.#noteSite(site);
     this.#api = api;
     this.#paths = paths;
   }
@@ -75,8 +81,9 @@ export class State {
   async keepMark(): Promise<void> {
     if (this.#initialized !== true) return;
     await this.#markClaims();
-    const isThere = (await this.#readMap())?.data?.['initialised'] === YES;
-    if (!isThere) await this.write({ initialised: YES });
+    const { data = {} } = (await this.#readMap()) ?? {};
+    if (data['initialised'] !== YES) await this.write({ initialised: YES });
+    if (this.#site !== undefined && !(STATE_KEYS.site in data)) await this.recordSite(this.#site);
   }
 
   /** All entries of the ConfigMap. @throws ApiError */
@@ -84,9 +91,28 @@ export class State {
     return (await this.#readMap())?.data ?? {};
   }
 
-  #readMap(): Promise<V1ConfigMap | undefined> {
+  /** The record of the two sites, as of the last read of the ConfigMap. */
+  get site(): Site | undefined {
+    return this.#site;
+  }
+
+  /** @throws ApiError */
+  async recordSite(site: Site): Promise<void> {
+    await this.write({ [STATE_KEYS.site]: JSON.stringify(site) });
+    this.#site = site;
+  }
+
+  #noteSite(json = ''): void {
+    if (json !== '') this.#site = JSON.parse(json) as Site;
+  }
+
+  async #readMap(): Promise<V1ConfigMap | undefined> {
     const path = this.#paths.configMaps(STATE_CONFIG_MAP);
-    return this.#api.call<V1ConfigMap>({ verb: 'get', path }).catch(ignoreMissing);
+    const before = this.#site;
+    const map = await this.#api.call<V1ConfigMap>({ verb: 'get', path }).catch(ignoreMissing);
+    // A response must not undo a change that was recorded meanwhile.
+    if (this.#site === before) this.#noteSite(map?.data?.[STATE_KEYS.site]);
+    return map;
   }
 
   /** Adds or replaces entries. @throws ApiError */

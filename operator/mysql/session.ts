@@ -104,7 +104,7 @@ export interface SessionOptions {
   readonly graceMs?: () => number;
   /** Allows several statements in one query, whose result is then a list of their results. */
   readonly multipleStatements?: boolean;
-  /** Requires TLS with this CA certificate (PEM), for a server that is not a member. */
+  /** For a server that is not a member: requires a certificate of this CA (PEM), with any name. */
   readonly ca?: string;
 }
 
@@ -124,7 +124,9 @@ export const sessionsWith =
   (options) =>
     options.ca === undefined
       ? encrypted(options.member.host, encryption, (used) => attempt(options, used))
-      : attempt(options, encryptionBy(options.ca));
+      : attempt(options, {
+          ssl: { ...encryptionBy(options.ca)?.ssl, ca: options.ca, verifyIdentity: false },
+        });
 
 /**
  * The TLS options for CHANGE REPLICATION SOURCE. A member uses TLS if the operator has itself

@@ -6,7 +6,7 @@ import { finishReseed, type MemberTask } from '../act/repair/reseed.ts';
 import type { StandbyStep } from '../decide/decision.ts';
 import { nextEpoch } from '../decide/epoch.ts';
 import { responding, type MemberStatus } from '../decide/observation.ts';
-import { needsDemotion } from '../decide/roles.ts';
+import { follows, needsDemotion } from '../decide/roles.ts';
 import { clone, type Donor } from '../mysql/clone.ts';
 import type { MemberControl } from '../mysql/control.ts';
 import { isDispensable } from './decide-standby.ts';
@@ -34,7 +34,7 @@ export async function runStep(
     case 'close':
       await control.run('SET GLOBAL offline_mode = ON');
       await control.stopReceiver();
-      return context.journal.warn('SITE_DIVERGED', `${member} refuses clients: ${reason}`);
+      return context.journal.warn('SITE_DIVERGED', `${member} refuses clients, because ${reason}`);
     case 'give up':
       return giveUp(context, member, reason);
     case 'seed':
@@ -55,13 +55,16 @@ function gatewayOf({ platform }: Context, control: MemberControl): Required<Dono
   return { host: peer.host, port: peer.port, login, caFile: platform.sites.caFile };
 }
 
-/** Deletes the relay log, and leaves both replication threads stopped. */
+/**
+ * Deletes the relay log, and leaves both replication threads stopped. MySQL verifies the gateway's
+ * certificate against the CA, but not its name, which lacks the address of a load balancer.
+ */
 async function changeSource(context: Context, control: MemberControl): Promise<void> {
   const { host, port, login, caFile } = gatewayOf(context, control);
   await control.stopReplica();
   await control.replicate(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?,
-    SOURCE_PASSWORD = ?, SOURCE_SSL = 1, SOURCE_SSL_CA = ?, SOURCE_SSL_VERIFY_SERVER_CERT = 1,
+    SOURCE_PASSWORD = ?, SOURCE_SSL = 1, SOURCE_SSL_CA = ?, SOURCE_SSL_VERIFY_SERVER_CERT = 0,
     SOURCE_AUTO_POSITION = 1, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 4294967295,
     SOURCE_HEARTBEAT_PERIOD = 0.5`,
     '',
@@ -82,12 +85,14 @@ async function followPeer(
   const before = await control.status();
   // A power loss can damage the relay log, so a failed applier first gets a new one.
   const hasFailed = before.applier.error !== '';
-  if (!before.receiver.isToPeer || (hasFailed && receives)) await changeSource(context, control);
+  const isRenewed = receives && (hasFailed || !follows(before, gatewayOf(context, control)));
+  if (!before.receiver.isToPeer || isRenewed) await changeSource(context, control);
   // A standby acknowledges no commit, so its relay log needs no syncs.
   await control.run('SET GLOBAL sync_relay_log = 0');
   if (before.offline) await control.openAsReplica();
   await control.startApplier(await control.status());
   if (receives) await control.startReceiver();
+  if (!context.platform.initialized()) await context.platform.markInitialized();
   if (counts && (before.promise?.own !== true || before.isMarkedErrant))
     await control.promise(nextEpoch(context.watch.known()) - 1, before.serverUuid);
   if (hasFailed) await replaceIfFailsAgain(context, before, task);

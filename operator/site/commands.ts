@@ -72,6 +72,14 @@ export async function invite(
   return { text: `The account ${SITE_USER} is ready.`, id, standbyId: peer.id };
 }
 
+/** Changes the other site's address. The members of a standby then reconnect. */
+export async function move(context: Context, address: Endpoint): Promise<JsonResponse> {
+  const { id, peer } = pairOf(context);
+  await context.platform.sites?.record({ id, peer: { ...peer, ...address } });
+  context.peer.forget();
+  return { text: `This site now reaches the other at ${endpointsText([address])}.` };
+}
+
 /** Forgets the standby, which then receives nothing more. */
 export async function remove(context: Context, loop: ControlLoop): Promise<JsonResponse> {
   const { id, peer } = pairOf(context);

@@ -18,7 +18,7 @@ import {
 } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
 import { isHeld } from '../decide/repair/unlogged.ts';
-import { needsDemotion } from '../decide/roles.ts';
+import { follows, needsDemotion } from '../decide/roles.ts';
 import { activePeerOf, peerStatusOf, type SiteObservation } from './observation.ts';
 
 /* What each member of a standby site needs in order to follow the other site. */
@@ -43,7 +43,8 @@ const needsSeed = ({ status }: ReachableMember): boolean =>
 function whyOutdated(member: ReachableMember, site: SiteObservation): string | undefined {
   const peer = activePeerOf(site);
   if (peer === undefined) return undefined;
-  if (divergenceOf(member, site).size > 0) return 'it has transactions that the other site lacks';
+  const extra = divergenceOf(member, site);
+  if (extra.size > 0) return `the other site lacks its transactions ${abbreviateGtidSet(extra)}`;
   if (member.status.gap !== undefined) return member.status.gap;
   if (member.status.mark.generation !== peer.generation)
     return 'it lacks the data that "holdfast data keep" kept on the other site';
@@ -103,7 +104,9 @@ function stepFor(member: ReachableMember, standby: Standby): StandbyStep | undef
   const isContained = peerStatusOf(site)?.extra.get(status.serverUuid)?.size === 0;
   // The gateway streams from such members, so none may lack a handover that has yet to be sent.
   const mayFollow = isCurrent || (isContained && activePeerOf(site) !== undefined);
-  const reason = mayFollow ? whyFollow(member, isCurrent, isContained) : undefined;
+  const hasMoved = isContained && site.peer !== undefined && !follows(status, site.peer);
+  const moved = hasMoved ? 'the address of the other site has changed' : undefined;
+  const reason = mayFollow ? (whyFollow(member, isCurrent, isContained) ?? moved) : undefined;
   if (reason === undefined) return undefined;
   return { member: name, action: 'follow', reason, receives: isContained, counts: isCurrent };
 }

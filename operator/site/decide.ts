@@ -114,6 +114,7 @@ function refuseWithoutPeer(
     kind: 'refuse',
     situation: 'no-primary',
     reason: 'the members belong to one of two sites, but the operator has no record of the sites',
-    remedy: 'Restore site.json in the data directory, and restart the stack.',
+    remedy:
+      'Restore site.json in the data directory, or the key "site" of the ConfigMap holdfast-state.',
   };
 }

@@ -43,7 +43,8 @@ export function whyNotHealthy(operator: OperatorView | null, except?: string): s
   // Strip durations from the message. Each change of the message resets the maintenance operation's
   // timeout, so a growing duration would prevent a timeout.
   const reason = decision?.reason?.replaceAll(/ for \d+ ms/g, '');
-  if (primary === null || !['healthy', 'degraded'].includes(situation))
+  const lacksPrimary = primary === null && decision?.kind !== 'standby';
+  if (lacksPrimary || !['healthy', 'degraded'].includes(situation))
     return (
       reason ?? (situation === 'starting' ? 'the operator is starting' : 'there is no primary')
     );
@@ -67,6 +68,11 @@ export function whyNotWarm(operator: OperatorView | null, except?: string): stri
   const percent = 10 * Math.floor((cold?.reloadedPercent ?? 0) / 10);
   return cold && `${cold.name} is reloading its buffer pool (${percent}%)`;
 }
+
+/** Why an operation that one site cannot run alone is refused; undefined without another site. */
+export const whyNotWithOtherSite = (operator: OperatorView | null): string | undefined =>
+  operator?.site &&
+  'This is not supported while there are two sites. Run npx holdfast site remove on the writable site, and create the standby again afterward.';
 
 /** Names the first process that is not running; undefined if all are running. */
 export function whyNotRunning(processes: readonly ObservedProcess[]): string | undefined {

@@ -146,3 +146,9 @@ export interface HealthProblem {
   /** Set for a layer that has too few processes: whether requests depend on it. */
   readonly isCritical?: boolean;
 }
+
+/** The member to which `holdfast mysql` connects: the primary, or on a standby site any with data. */
+export const memberForClient = (operator: OperatorView | null): string | undefined =>
+  operator?.site?.role === 'standby'
+    ? operator.members.find(({ role, counts }) => counts === true && role !== 'unreachable')?.name
+    : (operator?.primary ?? undefined);

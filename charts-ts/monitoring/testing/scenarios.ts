@@ -295,6 +295,11 @@ export const SCENARIOS: readonly Scenario[] = [
     firing: { '24m': [], '25m': ['ReaderBehind instance="reader-0"'] },
   },
   {
+    name: 'a standby site that lags alerts',
+    series: { 'holdfast_operator_site_lag_seconds{role="standby"}': '0x9 120x30' },
+    firing: { '14m': [], '15m': ['StandbyBehind'] },
+  },
+  {
     name: 'failing backups alert',
     series: { [backup('failing')]: RISES },
     firing: { '19m': [], '20m': ['BackupFailing'] },

@@ -105,7 +105,12 @@ const GRANTS: Readonly<Record<keyof typeof USERS, readonly string[]>> = {
     'SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN, SERVICE_CONNECTION_ADMIN, PROCESS, ' +
       'SYSTEM_USER, REPLICATION CLIENT ON *.*',
     // For the pod's readiness check.
-    ...replicationTables(['connection_status', 'applier_status', 'applier_status_by_worker']),
+    ...replicationTables([
+      'connection_status',
+      'connection_configuration',
+      'applier_status',
+      'applier_status_by_worker',
+    ]),
     // Lets rewind.sh read the user variables in which the operator requests the rollback of a
     // crashed primary.
     'SELECT ON performance_schema.user_variables_by_thread',

@@ -380,6 +380,8 @@ async function introduce(
     await query("ALTER USER ?@'%' IDENTIFIED BY ?", [user, passwords[account]]);
   }
   await query("ALTER USER 'root'@'localhost' IDENTIFIED BY ?", [passwords.root]);
+  // A backup of a standby site has the other site as its source.
+  await query("RESET REPLICA ALL FOR CHANNEL ''");
   const epoch = archived.catalog.epoch + EPOCHS_LEFT_OUT;
   await query(EPOCH_ROW, [epoch, member.name]);
   const [row] = await query('SELECT @@global.server_uuid AS uuid');

@@ -91,6 +91,8 @@ export function unfinishedRollout(live: Live, { shards, declared }: Health): rea
   ];
   if (unfinished.length > 0)
     return [...pods.flatMap((pod) => podProblem(pod) ?? []), ...unfinished];
+  // A standby site gets its databases from the other site.
+  if (shards[0]?.operator?.site?.role === 'standby') return [];
   // Only now is the maintenance pod known to have the current list of databases.
   if (declared === null) return ['The maintenance pod does not respond'];
   return declared.pending === null ? [] : [declared.pending];

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { COUNTS, LABELS, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { forPlugin } from '../../../common/errors/hints.ts';
+import { quorum } from '../../../common/mysql/members.ts';
 import { SAME_SITE_NOTE } from '../../status/health.ts';
 import type { Primaries } from './events.ts';
 import type { Health, ShardHealth } from './health.ts';
@@ -24,11 +25,14 @@ function primaryOf({ namespace, operator }: ShardHealth, live: Live): string | u
 }
 
 function available(live: Live, { shards }: Health): Verdict {
-  const down = shards.find((shard) => primaryOf(shard, live) === undefined);
+  const isStandby = shards[0]?.operator?.decision?.kind === 'standby';
+  if (isStandby && readyPods(live, WORKLOADS.mysql).length < quorum(COUNTS.mysql))
+    return [false, 'NoStandby', 'Too few members follow the other site'];
+  const down = shards.find((shard) => !isStandby && primaryOf(shard, live) === undefined);
   if (down !== undefined) return [false, 'NoPrimary', `There is no primary in ${down.namespace}`];
   const gateways = statefulSetIn(live, live.namespace, WORKLOADS.gateway)?.spec.replicas;
   return gateways === 0 || readyPods(live, WORKLOADS.gateway).length > 0
-    ? [true, 'Serving']
+    ? [true, isStandby ? 'Standby' : 'Serving']
     : [false, 'NoGateway', 'No gateway is ready'];
 }
 

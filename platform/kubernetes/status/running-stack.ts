@@ -20,7 +20,7 @@ import { lastFailoverIn, withEarlierEvents } from '../../status/history.ts';
 import type { TableRow } from '../../status/process.ts';
 import { readerFields } from '../../status/readers.ts';
 import { throttlingIn } from '../../status/throttling.ts';
-import type { StatusView } from '../../status/view.ts';
+import { type StatusView, memberForClient } from '../../status/view.ts';
 import { attach } from '../access/attach.ts';
 import {
   CHECK_STATUS,
@@ -98,7 +98,9 @@ const CLIENT = `export MYSQL_PWD="$(cat ${PASSWORDS_PATH}/${SECRET.root})"
   exec mysql -u${USERS.migration} -h "$POD_IP" -P ${PORTS.mysqlAdmin} -D ${DATABASE} "$@"`;
 
 async function mysql(kube: Kube, options: readonly string[]): Promise<number> {
-  const pod = (await primaryIn(kube))?.metadata.name;
+  const pod =
+    (await primaryIn(kube))?.metadata.name ??
+    memberForClient((await kubernetesStatus(kube, EXEC_PROBES)).operator);
   if (pod === undefined)
     throw new Problem(`No MySQL member is currently the primary. ${CHECK_STATUS}.`, {
       code: 'NO_PRIMARY',

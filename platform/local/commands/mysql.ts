@@ -6,6 +6,7 @@ import type { MemberAddress } from '../../../common/mysql/members.ts';
 import { DATABASE, USERS } from '../../../common/names.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
 import { argvOf, attached } from '../../../common/system/run.ts';
+import { memberForClient } from '../../status/view.ts';
 import { findMysql } from '../programs/programs.ts';
 import { readSecrets } from '../stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';
@@ -21,7 +22,7 @@ async function waitForPrimary(dataDir: string): Promise<MemberAddress> {
   try {
     return await until(WAIT, async () => {
       const { basePort, operator } = await requireStatus(dataDir);
-      return membersFrom(basePort).find(({ name }) => name === operator?.primary);
+      return membersFrom(basePort).find(({ name }) => name === memberForClient(operator));
     });
   } catch (cause) {
     if (!(cause instanceof TimeoutError)) throw cause;

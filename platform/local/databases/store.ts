@@ -30,6 +30,10 @@ function readAll(path: string): readonly Credentials[] {
   );
 }
 
+const fileIn = (dataDir: string): string => join(dataDir, 'database-secrets.json');
+
+export const storedLogins = (dataDir: string): readonly Credentials[] => readAll(fileIn(dataDir));
+
 function writeAll(path: string, all: readonly Credentials[]): void {
   try {
     writeJson(path, all);
@@ -44,7 +48,7 @@ function writeAll(path: string, all: readonly Credentials[]): void {
  * `holdfast database` command.
  */
 export function fileStore(dataDir: string): CredentialStore {
-  const path = join(dataDir, 'database-secrets.json');
+  const path = fileIn(dataDir);
   return {
     read: (key) => Promise.resolve(readAll(path).find((one) => keyOf(one) === key)),
     write: (credentials) => {

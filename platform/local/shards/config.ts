@@ -1,11 +1,11 @@
 import { shardBasePort, shardConflict } from '../../../common/config/sections/shards.ts';
+import { whyNoSite } from '../../../common/config/sections/site.ts';
 import { setAt } from '../../../common/config/tree.ts';
 import { furtherShards, shardRepository } from '../../../common/deployment/shard-names.ts';
 import { Problem } from '../../../common/errors/problem.ts';
 import { membersText } from '../../../common/mysql/members.ts';
-import { checkSiteSettings, hasOtherSite } from '../site/record.ts';
 import { NO_API, type LocalConfig } from '../stack/config.ts';
-import { checkPath, readSecrets } from '../stack/data-directory.ts';
+import { checkPath, readSecrets, hasOtherSite } from '../stack/data-directory.ts';
 import { membersFrom, pathsIn } from '../stack/layout.ts';
 import type { StackDependencies } from '../stack/specs/dependencies.ts';
 import { shardDirectory, storedShards } from './paths.ts';
@@ -67,7 +67,10 @@ export function checkShards(
       `The shard in ${next} has had data, and is missing. Put that directory back, or see "A lost shard" in docs/guides/shards.md.`,
       { code: 'INVALID_DATA_DIRECTORY' },
     );
-  if (hasOtherSite(dataDir)) checkSiteSettings(settings, count);
+  const mysql = { ...settings.mysql, shards: count };
+  const why = hasOtherSite(dataDir) ? whyNoSite({ ...settings, mysql }) : undefined;
+  if (why !== undefined)
+    throw new Problem(`There is another site, and ${why}.`, { code: 'INVALID_CONFIG' });
   const conflict = shardConflict(settings, count);
   if (conflict !== undefined)
     throw new Problem(`${count} ${conflict}.`, { code: 'INVALID_CONFIG' });

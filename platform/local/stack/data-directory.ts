@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
+import type { Site } from '../../../common/mysql/sites.ts';
 import { USERS } from '../../../common/names.ts';
 import { newSecret, SECRET_KEYS } from '../../../common/security/secrets.ts';
 import type { Passwords } from '../../../common/servers/mysql/accounts.ts';
@@ -125,6 +126,12 @@ export function describe(dataDir: string): void {
   const { description, secrets } = pathsIn(dataDir);
   const createdAt = new Date().toISOString();
   writeJson(description, { format: FORMAT, createdAt }, `${secrets}.description`);
+}
+
+/** Whether the installation is one of two sites. */
+export function hasOtherSite(dataDir: string): boolean {
+  const { site: path } = pathsIn(dataDir);
+  return existsSync(path) && (JSON.parse(readFileSync(path, 'utf8')) as Site).peer !== undefined;
 }
 
 /** Every secret of a stack. */

@@ -1,4 +1,4 @@
-import { whyNotHealthy } from '../health.ts';
+import { whyNotHealthy, whyNotWithOtherSite } from '../health.ts';
 import type { Observation, Unit } from '../installation.ts';
 import { wait, type Decision } from '../operation.ts';
 import type { Request } from '../record.ts';
@@ -68,6 +68,9 @@ function nextOnShard(observed: Observed): Decision<PasswordAction> {
     return { kind: 'done', reason: 'All passwords were changed.' };
   }
   if (rotation === 'none') {
+    const refused = whyNotWithOtherSite(status.operator);
+    if (refused !== undefined)
+      return { kind: 'failed', reason: refused, code: 'OPERATION_REFUSED' };
     if (completed.length === 0) return action('generate');
     const reason =
       'Another process has replaced the stored passwords during the rotation. Check npx holdfast status, then run the command again.';

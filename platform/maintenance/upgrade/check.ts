@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Problem } from '../../../common/errors/problem.ts';
 import { compareSeries, seriesOf } from '../../../common/mysql/series.ts';
 import type { Progress } from '../../../common/terminal/progress.ts';
-import { primaryIn, whyNotHealthy } from '../health.ts';
+import { primaryIn, whyNotHealthy, whyNotWithOtherSite } from '../health.ts';
 import type { Observation, Release } from '../installation.ts';
 import { runs } from './next.ts';
 
@@ -87,6 +87,8 @@ async function settledStatus({ observe, progress }: Checking): Promise<Observati
 export async function check(checking: Checking): Promise<Checked | undefined> {
   const { inspect, incompatible, progress } = checking;
   const { operator, backup } = await settledStatus(checking);
+  const refused = whyNotWithOtherSite(operator);
+  if (refused !== undefined) refuse([refused]);
   const unhealthy = whyNotHealthy(operator);
   if (unhealthy !== undefined)
     refuse([`The cluster is not healthy: ${unhealthy}. Check npx holdfast status.`]);

@@ -74,6 +74,10 @@ class TopologyModel implements Topology {
     return this.#replicas;
   }
 
+  standbys(): readonly never[] {
+    return [];
+  }
+
   waitForPrimary(): Promise<Primary> {
     return Promise.reject(new Error('The cache does not wait'));
   }

@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { temporaryDirectory } from '../harness/directory.ts';
+import { asRoot } from '../kubernetes/fixtures/tls.ts';
+import { slowTest } from '../tiers.ts';
+import { createNamespace, NEEDS_HELM, Release } from './fixtures.ts';
+
+const suffix = randomBytes(2).toString('hex');
+const [east, west] = ['east', 'west'].map((name) => new Release(`holdfast-${name}-${suffix}`));
+const small = { resources: { cpu: '20m' } };
+const VALUES = {
+  databases: ['shop'],
+  site: { peerPort: 3306 },
+  mysql: small,
+  operator: small,
+  gateway: { ...small, service: 'NodePort', graceSeconds: 0 },
+};
+
+const addressOf = async (site) => `${(await site.get('services', 'gateway')).spec.clusterIP}:3306`;
+const write = async (site, sql) => asRoot(site, await site.primary(), sql);
+const hasRows = (site, ids) =>
+  site.until(`The rows ${ids} on ${site.namespace}`, async () => {
+    const read = (member) => asRoot(site, member, 'SELECT GROUP_CONCAT(id) FROM shop.item');
+    const found = await Promise.all(['mysql-0', 'mysql-1', 'mysql-2'].map(read)).catch(() => ['']);
+    return found.every((text) => text.trim() === ids);
+  });
+
+slowTest(
+  'a standby follows a Helm release, and takes its writes',
+  { ...NEEDS_HELM, timeout: 1_200_000 },
+  async (t) => {
+    t.after(() => Promise.all([east.remove(), west.remove()]));
+    for (const { namespace } of [east, west]) createNamespace(namespace);
+    await east.deploy('install', VALUES);
+    await east.waitFor('Ready');
+    await write(
+      east,
+      'CREATE TABLE shop.item (id INT PRIMARY KEY); INSERT INTO shop.item VALUES (1)',
+    );
+
+    const file = join(temporaryDirectory('holdfast-site-'), 'west.site');
+    await east.holdfast('site', 'invite', 'not-known-yet.invalid:3306', '--out', file);
+    await assert.rejects(east.holdfast('site', 'join', file), /has an installation/);
+    await west.holdfast('site', 'join', file, '--source', await addressOf(east));
+    await west.deploy('install', VALUES);
+    assert.equal((await west.waitFor('Ready')).reason, 'Standby');
+    await east.holdfast('site', 'address', await addressOf(west));
+    const passwordOn = async (site) => (await site.get('secrets', 'database-shop')).data.password;
+    assert.equal(await passwordOn(west), await passwordOn(east));
+
+    await west.run(['delete', 'pod', 'mysql-1'], { timeoutMs: 300_000 });
+    await write(east, 'INSERT INTO shop.item VALUES (2)');
+    await hasRows(west, '1,2');
+    await west.waitFor('Degraded=False');
+
+    await east.holdfast('site', 'switch');
+    await write(west, 'INSERT INTO shop.item VALUES (3)');
+    await hasRows(east, '1,2,3');
+    await east.until(
+      'The old site as a standby',
+      async () => (await east.waitFor('Ready')).reason === 'Standby',
+    );
+    await west.holdfast('site', 'switch');
+    await write(east, 'INSERT INTO shop.item VALUES (4)');
+    await hasRows(west, '1,2,3,4');
+    for (const site of [east, west]) assert.deepEqual(await site.restarts(), []);
+  },
+);

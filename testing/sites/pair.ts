@@ -1,0 +1,97 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../common/async/wait.ts';
+import { temporaryDirectory } from '../harness/directory.ts';
+import { set, TestStack } from '../harness/test-stack.ts';
+
+export const SETTINGS = set('databaseOnly=true', 'backup.enabled=false');
+
+export const portOf = ({ config }: TestStack): number => config.basePort + 6;
+
+export interface Pair {
+  readonly east: TestStack;
+  readonly west: TestStack;
+  /** The private file from which `west` is created. */
+  readonly file: string;
+  readonly login: Awaited<ReturnType<TestStack['loginOf']>>;
+}
+
+/** Starts `east` with the table `shop.item`, and invites `west`, which is not created yet. */
+export async function startEast(
+  cleanUp: (stack: TestStack) => void,
+  settings = SETTINGS,
+): Promise<Pair> {
+  const [east, west] = [await TestStack.create(), await TestStack.create()];
+  for (const stack of [east, west]) cleanUp(stack);
+  await east.start(...settings);
+  await east.output('database', 'create', 'shop');
+  await east.query('CREATE TABLE shop.item (id INT PRIMARY KEY)');
+  const file = join(temporaryDirectory('holdfast-site-'), 'west.site');
+  await east.output('site', 'invite', `127.0.0.1:${portOf(west)}`, '--out', file);
+  return { east, west, file, login: await east.loginOf('shop') };
+}
+
+export const inRole = (stack: TestStack, role: 'active' | 'standby'): Promise<unknown> =>
+  stack.until(
+    `a healthy ${role} site`,
+    ({ operator }) => operator?.situation === 'healthy' && operator.site?.role === role,
+  );
+
+/** Waits until all six members have exactly these IDs among their rows. */
+export async function assertRows({ east, west }: Pair, ids: ReadonlySet<number>): Promise<void> {
+  const all = new Set<string>();
+  for (const stack of [east, west])
+    for (const member of ['mysql-0', 'mysql-1', 'mysql-2']) {
+      const rows = await until({ what: `the rows on ${member}`, timeoutMs: 60_000 }, async () => {
+        const found = new Set((await stack.query('SELECT id FROM shop.item', member)).map(Number));
+        return ids.isSubsetOf(found) ? found : null;
+      });
+      all.add([...rows].join());
+    }
+  assert.equal(all.size, 1, 'the members differ');
+}
+
+export interface Writers {
+  readonly acknowledged: Set<number>;
+  /** Waits for a write that begins after this call. */
+  readonly more: () => Promise<void>;
+  /** @returns the longest time without an acknowledged write, ms */
+  readonly stop: () => Promise<number>;
+}
+
+let lastId = 0;
+
+/** Starts clients that insert new IDs on each of the sites, and reconnect after any error. */
+export function startWriters({ login }: Pair, sites: readonly TestStack[], count = 2): Writers {
+  const acknowledged = new Set<number>();
+  const state = { isOver: false, at: performance.now(), gapMs: 0, highest: 0 };
+  async function write(stack: TestStack): Promise<void> {
+    using session = await stack.logIn({ ...login, port: portOf(stack), connectTimeout: 2000 });
+    while (!state.isOver) {
+      const id = (lastId += 1);
+      await session.query(`INSERT INTO item VALUES (${id})`);
+      acknowledged.add(id);
+      state.gapMs = Math.max(state.gapMs, performance.now() - state.at);
+      [state.at, state.highest] = [performance.now(), Math.max(state.highest, id)];
+      await sleep(5);
+    }
+  }
+  const running = sites.flatMap((stack) =>
+    Array.from({ length: count }, async () => {
+      while (!state.isOver) await write(stack).catch(() => sleep(50));
+    }),
+  );
+  return {
+    acknowledged,
+    more: async () => {
+      const before = lastId;
+      await until({ what: 'a write', timeoutMs: 60_000 }, () => state.highest > before);
+    },
+    stop: async () => {
+      state.isOver = true;
+      await Promise.all(running);
+      return state.gapMs;
+    },
+  };
+}

@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { until } from '../../common/async/wait.ts';
+import { assertRows, inRole, portOf, SETTINGS, startEast, startWriters } from './pair.ts';
+
+async function assertRefused(stack, args, cause) {
+  const { code, stderr } = await stack.run('site', ...args);
+  assert.notEqual(code, 0);
+  assert.match(stderr, cause);
+}
+
+test('a standby site', { timeout: 180_000 }, async (t) => {
+  const pair = await startEast((stack) => t.after(stack.discard));
+  const { east, west, file, login } = pair;
+  const writers = startWriters(pair, [east, west]);
+  t.after(writers.stop);
+
+  await t.test('is not created from bad input, and takes no writes before it exists', async () => {
+    assert.equal(statSync(file).mode & 0o777, 0o600);
+    const nowhere = ['--source', `localhost:${portOf(west)}`];
+    await assertRefused(west, ['join', file, ...nowhere], /Cannot reach the source/);
+    await assertRefused(west, ['join', import.meta.filename], /not a file from holdfast site/);
+    assert.ok(!existsSync(west.dataDir));
+    await assertRefused(east, ['join', file], /is not empty/);
+    await assertRefused(east, ['switch'], /because it is unreachable.*Nothing was changed/s);
+  });
+
+  await t.test('copies the source under load, and serves only reads', async () => {
+    await west.output('site', 'join', file, ...SETTINGS);
+    await west.start(...SETTINGS);
+    await inRole(west, 'standby');
+    assert.match(await west.output('status'), /^site: standby of 127.0.0.1:\d+; lag \d/m);
+    await assert.rejects(west.logIn({ ...login, port: portOf(west) }), { errno: 1290 });
+    using reader = await west.logIn({ ...login, port: portOf(west) + 1, rowsAsArray: true });
+    assert.deepEqual((await reader.query('SELECT COUNT(*) > 0 FROM item'))[0], [[1]]);
+    await assertRefused(west, ['promote', '--accept-loss', '--yes'], /other site accepts writes/);
+  });
+
+  await t.test('takes the writes and gives them back, while each site loses a member', async () => {
+    east.signal(await east.primary(), 'SIGKILL');
+    west.signal('mysql-0', 'SIGKILL');
+    await writers.more();
+    await Promise.all([east.healthy(), west.healthy()]);
+    for (const [from, to] of [
+      [east, west],
+      [west, east],
+    ]) {
+      await from.output('site', 'switch');
+      await writers.more();
+      await Promise.all([inRole(from, 'standby'), inRole(to, 'active')]);
+    }
+    t.diagnostic(`longest pause: ${Math.round(await writers.stop())} ms`);
+    await assertRows(pair, writers.acknowledged);
+  });
+
+  await t.test('is promoted by force, and the old site gives way and rejoins', async () => {
+    await west.stop();
+    await east.query('INSERT INTO shop.item VALUES (-1)');
+    await east.stop();
+    await west.start(...SETTINGS);
+    const text = await west.output('site', 'promote', '--accept-loss', '--yes');
+    assert.match(text, /cannot be fenced.*This site accepts writes/s);
+    await west.query('INSERT INTO shop.item VALUES (-2)');
+
+    await east.start(...SETTINGS);
+    await east.until('the divergence', ({ operator }) => operator?.situation === 'diverged');
+    assert.doesNotMatch(await east.output('status'), /now accepts writes/);
+    assert.deepEqual(await east.query('SELECT id FROM shop.item WHERE id < 0', 'mysql-0'), ['-1']);
+    await east.output('site', 'rejoin', '--yes');
+    await inRole(east, 'standby');
+    await assertRows(pair, writers.acknowledged.union(new Set([-2])));
+    assert.notDeepEqual(readdirSync(join(east.dataDir, 'mysql-0/binlogs-kept')), []);
+  });
+
+  await t.test('receives nothing after its removal', async () => {
+    await west.output('site', 'remove');
+    await until({ what: 'the refused login', timeoutMs: 60_000 }, async () =>
+      /Access denied/.test((await east.status()).operator?.site?.problem ?? ''),
+    );
+    assert.equal((await west.status()).operator?.site, undefined);
+  });
+});
