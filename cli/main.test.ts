@@ -225,6 +225,8 @@ test('control characters in logs and in errors are escaped', async () => {
   assert.match((await cli(['a\u001b[2J']))[2], /unknown command 'a\\u001b\[2J'/);
 });
 
+const INVITATION = join(directory, 'west.site');
+
 /**
  * Sample values for each command's required arguments, so that the test below can run every
  * command.
@@ -241,6 +243,10 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   'migrate check': 'mysql://ann@source.invalid/shop',
   'migrate start': 'mysql://ann@source.invalid/shop',
   'migrate recopy': 'shop.sale',
+  'site invite': 'west.invalid:3306',
+  'site join': INVITATION,
+  'site address': 'west.invalid:3306',
+  'site promote': '--accept-loss',
   monitoring: 'rules',
   completion: 'bash',
   failover: '--accept-loss',
@@ -257,6 +263,10 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
 
 test('every command either supports --target kubernetes, rejects the option, or warns that the option has no effect', async (t) => {
   const env = { KUBECONFIG: join(directory, 'missing') };
+  const site = { id: '', host: 'east.invalid', port: 3306 };
+  const secrets = { passwords: {}, ca: '', key: '', logins: [] };
+  const invitation = { format: 'holdfast-site-1', source: site, standby: site, secrets };
+  writeFileSync(INVITATION, JSON.stringify({ ...invitation, platform: 'kubernetes' }));
   const commands = createProgram().commands.flatMap((command) => [
     { name: command.name(), command },
     ...command.commands.map((one) => ({ name: `${command.name()} ${one.name()}`, command: one })),

@@ -10,7 +10,7 @@ const complete = (...words: readonly string[]): Promise<readonly string[]> =>
   candidates(createProgram(), words);
 
 test('completes the first word with command names', async () => {
-  const commands = 'start stop status seed switchover sessions scale synth'.split(' ');
+  const commands = 'start stop status seed switchover sessions site scale synth'.split(' ');
   assert.deepEqual(await complete('s'), commands);
   assert.deepEqual(await complete('--target', 'kubernetes', 'sta'), ['start', 'status']);
 });

@@ -149,6 +149,10 @@ export function parseCounts(
         `mysql=${count} is not supported: MySQL always has ${MYSQL_MEMBERS} members. Fewer cannot fail over without losing writes, and adding members is not implemented.`,
       );
     }
+    if (/^readers?$/.test(name))
+      throw new UsageError(
+        `Cannot scale readers with this command. Set readers.replicas: ${count}, and apply the settings.`,
+      );
     if (!isScalable(name)) throw unknownTier(name);
     const why =
       name === 'shards' ? whyNoShards(count, platform) : whyRefused(name, count, platform);
