@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test';
 import type { Connection, ConnectionOptions } from 'mysql2/promise';
 import { until } from '../../common/async/wait.ts';
 import { SETTINGS_VARIABLE } from '../../common/deployment/gateway-settings.ts';
+import { USERS } from '../../common/names.ts';
 import { run as runProgram } from '../../common/system/run.ts';
 import { BinlogClient, CDC } from '../../gateway/testing/binlog-client.ts';
 import { outcomeOf, run } from '../../gateway/testing/queries.ts';
@@ -74,8 +75,14 @@ type Bed = Awaited<ReturnType<typeof start>>;
 
 const find = ({ sessions }: SessionsView, { threadId }: Connection): SessionView =>
   sessions.find(({ id, thread }) => (id ?? thread) === threadId) ?? assert.fail(`No ${threadId}`);
-const waiting = ({ sessions }: SessionsView): number =>
-  sessions.filter(({ waitsFor }) => waitsFor !== null).length;
+
+const OWN_USERS: ReadonlySet<unknown> = new Set([...Object.values(USERS), 'system user']);
+
+/** Omits the cluster's own threads, which are listed whenever they wait for a lock or block another. */
+const clientsIn = ({ sessions }: SessionsView): readonly SessionView[] =>
+  sessions.filter(({ gateway, user }) => gateway !== null || !OWN_USERS.has(user));
+const waiting = (view: SessionsView): number =>
+  clientsIn(view).filter(({ waitsFor }) => waitsFor !== null).length;
 
 async function showsBlockers(bed: Bed, t: TestContext): Promise<void> {
   const { stack, session, direct, shard } = bed;
@@ -184,12 +191,13 @@ async function namesRisks({ stack, port, session, listUntil }: Bed): Promise<voi
   await cursor.run(prepare('SELECT * FROM stock'), openCursor());
   const caller = await session('CREATE PROCEDURE slow() DO SLEEP(600)');
   const called = outcomeOf(caller.query('CALL slow()'));
-  const { sessions } = await listUntil(
+  const running = await listUntil(
     'the stream and the call',
     (view) =>
       find(view, caller).state === 'running' &&
       view.sessions.some(({ state }) => state === 'binlog'),
   );
+  const sessions = clientsIn(running);
   assert.deepEqual(
     sessions
       .map(({ state, failover }) => `${state} ${failover?.outcome}: ${failover?.risks.join()}`)
@@ -310,7 +318,17 @@ async function predictsFailover(bed: Bed, t: TestContext, idle: number, hasTags 
   const text = await timed('holdfast sessions', () => stack.output('sessions'));
   const json = await timed('holdfast sessions --json', () => stack.output('sessions', '--json'));
   const view = JSON.parse(json) as SessionsView;
-  assert.equal(view.sessions.length, connections.length + 2, text);
+  const listed = clientsIn(view);
+  assert.deepEqual(
+    listed.filter(({ gateway }) => gateway === null),
+    [],
+  );
+  assert.deepEqual(
+    listed.map(({ id }) => Number(id)).toSorted((a, b) => a - b),
+    [...connections, differing, preparing]
+      .map(({ threadId }) => threadId)
+      .toSorted((a, b) => a - b),
+  );
   assert.ok(text.split('\n').length < 100, text);
   const forecasts = connections.map((one) => find(view, one).failover);
   for (const [index, { outcome, reason } = {}] of forecasts
@@ -404,7 +422,7 @@ slowTest(
     const connection = await bed.session();
     const onShard = async (shard: string) =>
       JSON.parse(await bed.stack.output('sessions', '--json', '--shard', shard)) as SessionsView;
-    assert.deepEqual((await onShard('0')).sessions, []);
+    assert.deepEqual(clientsIn(await onShard('0')), []);
     assert.equal(find(await onShard('1'), connection).shard, 1);
     await connection.end();
     await predictsFailover(bed, t, 20, false);

@@ -30,6 +30,12 @@ const excludes = (a: MetadataLock, b: MetadataLock): boolean =>
 const areRivals = (a: MetadataLock, b: MetadataLock): boolean =>
   a.session !== b.session && a.scope === b.scope && a.schema === b.schema && a.name === b.name;
 
+/** MySQL lists every request as `PENDING` for an instant, even one that it grants at once. */
+const isWaiting = ({ session }: MetadataLock, { sessions }: Activity): boolean =>
+  sessions.some(
+    ({ id, state }) => id === session && /^(Waiting for .*|User) lock$/.test(state ?? ''),
+  );
+
 /** Builds the wait-for graph of the sessions. A session may wait for several others. */
 export const waitsIn = (activity: Activity): readonly Wait[] => [
   ...metadataLockWaits(activity),
@@ -49,7 +55,10 @@ function metadataLockWaits(activity: Activity): readonly Wait[] {
       const conflicts = locks.filter(
         (other) => areRivals(wanted, other) && (excludes(wanted, other) || excludes(other, wanted)),
       );
-      if (conflicts.length === 0) return { waiter: wanted.session, holder: 0, lock: wanted };
+      if (conflicts.length === 0)
+        return isWaiting(wanted, activity)
+          ? { waiter: wanted.session, holder: 0, lock: wanted }
+          : [];
       const granted = conflicts.filter(({ status }) => status === 'GRANTED');
       return (granted.length > 0 ? granted : conflicts).map((lock) => ({
         waiter: wanted.session,
