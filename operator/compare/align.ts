@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { parseGtidSet, sameGtidSet } from '../../common/gtid/set.ts';
 import { OPERATOR_DATABASE } from '../../common/names.ts';
+import { errnoOf } from '../mysql/session.ts';
 import type { MemberSessions } from './sessions.ts';
 
 /*
@@ -13,7 +14,8 @@ const MARKERS = `${OPERATOR_DATABASE}.comparison_markers`;
 const ATTEMPTS = 500;
 const QUIET_ATTEMPTS = 3;
 /** How long a replica may take to reach a position of the primary. */
-const CATCH_UP_SECONDS = 30;
+export const CATCH_UP_SECONDS = 30;
+const ER_NO_SUCH_TABLE = 1146;
 
 /** Rolling back to the savepoint releases metadata locks, and keeps the snapshot. */
 const SNAPSHOT = 'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY; SAVEPOINT unlocked';
@@ -26,8 +28,7 @@ export async function align(primary: MemberSessions, replicas: Replicas): Promis
   for (let attempt = 0; attempt < QUIET_ATTEMPTS; attempt += 1)
     if (await alignWhileQuiet(primary, replicas)) return;
   await createMarkers(primary);
-  const { executed } = await primary.values('reader', 'SELECT @@global.gtid_executed AS executed');
-  await Promise.all(replicas.map((replica) => catchUpAndEnd(replica, String(executed))));
+  await awaitEarlierMarkers(primary, replicas);
   for (let id = 1; id <= ATTEMPTS; id += 1) {
     if (!(await alignAtMarker(primary, replicas, id))) continue;
     await primary.end('marker');
@@ -36,8 +37,16 @@ export async function align(primary: MemberSessions, replicas: Replicas): Promis
   throw new Error(`no consistent point was found among the commits of ${primary.name}`);
 }
 
+async function executedOn(member: MemberSessions): Promise<string> {
+  const { executed } = await member.values('reader', 'SELECT @@global.gtid_executed AS executed');
+  return String(executed);
+}
+
+const waitOneSecond = (executed: string): string =>
+  `SELECT WAIT_FOR_EXECUTED_GTID_SET('${executed}', 1) AS isLate`;
+
 async function catchUp(replica: MemberSessions, executed: string): Promise<void> {
-  const wait = `SELECT WAIT_FOR_EXECUTED_GTID_SET('${executed}', 1) AS isLate`;
+  const wait = waitOneSecond(executed);
   for (let seconds = 0; seconds < CATCH_UP_SECONDS; seconds += 1)
     if ((await replica.values('marker', wait))['isLate'] === 0) return;
   throw new Error(`${replica.name} did not catch up within ${CATCH_UP_SECONDS} s`);
@@ -67,6 +76,12 @@ async function quietSnapshot(member: MemberSessions): Promise<string | undefined
 async function alignWhileQuiet(primary: MemberSessions, replicas: Replicas): Promise<boolean> {
   const executed = await quietSnapshot(primary);
   if (executed === undefined) return false;
+  const waits = await Promise.all(
+    replicas.map((replica) => replica.values('reader', waitOneSecond(executed))),
+  );
+  // A lagging replica would not stop at this position if later transactions follow it.
+  const isLagging = waits.some(({ isLate }) => isLate !== 0);
+  if (isLagging && !isSameSet(await executedOn(primary), executed)) return false;
   const found = await Promise.all(
     replicas.map(async (replica) => {
       await catchUpAndEnd(replica, executed);
@@ -87,6 +102,35 @@ async function createMarkers(primary: MemberSessions): Promise<void> {
   const ids = Array.from({ length: ATTEMPTS }, (_, index) => `(${index + 1})`);
   await primary.query('marker', `INSERT IGNORE INTO ${MARKERS} (id) VALUES ${ids.join()}`);
   await primary.end('marker');
+}
+
+/** Changes with each marker, since the tokens are random. Undefined if there is no table yet. */
+async function markersOn(member: MemberSessions): Promise<string | undefined> {
+  try {
+    // The ROLLBACK ends the snapshot of a failed attempt.
+    const { markers } = await member.values(
+      'reader',
+      `ROLLBACK; SELECT CONCAT_WS(' ', COUNT(*), SUM(token)) AS markers FROM ${MARKERS}`,
+    );
+    return String(markers);
+  } catch (error) {
+    if (errnoOf(error) !== ER_NO_SUCH_TABLE) throw error;
+    return undefined;
+  }
+}
+
+/**
+ * Waits until the replicas have the rows to lock, and no earlier marker that such a lock would hold
+ * back. They usually do, and then their lag has to be waited out only once.
+ */
+async function awaitEarlierMarkers(primary: MemberSessions, replicas: Replicas): Promise<void> {
+  const expected = await markersOn(primary);
+  const executed = await executedOn(primary);
+  await Promise.all(
+    replicas.map(async (replica) => {
+      if ((await markersOn(replica)) !== expected) await catchUpAndEnd(replica, executed);
+    }),
+  );
 }
 
 /** One commit of the operator, which sets a row of {@link MARKERS} to a new token. */

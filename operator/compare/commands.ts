@@ -90,7 +90,7 @@ export async function verify(comparing: Comparing, since: number): Promise<Verif
     await awaitBriefly(context, () => hasWork(eligibility.comparable(primary)));
   if (isCurrent() && !hasWork(eligibility.comparable(primary)))
     return { since, ...resultOf(comparing, primary, full) };
-  const lag = hasWork(eligibility.ready(primary)) ? undefined : 'a replica lags too much';
+  const lag = hasWork(eligibility.ready(primary, true)) ? undefined : 'a replica lags too much';
   const obstacle = comparer.problem ?? lag;
   const done = Math.max(0, full.tables - context.comparisons.size);
   const text = `${done} of ${counted(full.tables, 'table')}, ${counted(full.rows, 'row')}`;

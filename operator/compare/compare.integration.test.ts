@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { after, test } from 'node:test';
+import { after, afterEach, beforeEach, test } from 'node:test';
 import { waitFor } from '../../drills/harness/wait.ts';
-import { waitUntilHealthy, writeInto } from '../../testing/harness/cluster.ts';
+import { stateOf, waitUntilHealthy, writeInto } from '../../testing/harness/cluster.ts';
 import { valueOnEach } from '../testing/root.ts';
 import { cluster, operator } from '../testing/shared-cluster.ts';
 import { clientOf } from '../testing/status.ts';
@@ -24,11 +24,23 @@ const eventsOf = (...codes) =>
 
 const rowsOf = ({ text }) => Number(/([\d,]+) rows?\./.exec(text)[1].replaceAll(',', ''));
 
-/** Does what `holdfast verify` does. */
-async function verify() {
+/** What `holdfast verify` would have printed in the current test. */
+const progress: string[] = [];
+beforeEach(() => void progress.splice(0));
+// A timeout does not say what the comparison was waiting for.
+afterEach((t) => {
+  if ('passed' in t && !t.passed)
+    t.diagnostic([stateOf(operator), ...progress.slice(-10)].join('\n'));
+});
+
+/** Does what `holdfast verify` does, until the signal is aborted. */
+async function verify(signal?: AbortSignal) {
   let response = await client.order('/verify');
-  while (['running', 'waiting'].includes(response.state))
+  while (['running', 'waiting'].includes(response.state)) {
+    signal?.throwIfAborted();
+    progress.push(`${new Date().toISOString()} ${response.state}: ${response.text}`);
     response = await client.order('/verify', { since: String(response.since) });
+  }
   return response;
 }
 
@@ -38,13 +50,16 @@ async function everywhere(sql) {
   return valueOnEach(cluster.members, sql);
 }
 
-/** Repeats the statements in a session of their own until the returned function is called. */
-async function repeat(...statements) {
+/**
+ * Repeats the statements in a session of their own, until the returned function is called or the
+ * signal is aborted. After a timeout, the load would otherwise fail the remaining tests.
+ */
+async function repeat(signal, ...statements) {
   const session = await primary.connectAsRoot();
   const state = { isOver: false };
   const running = (async () => {
     await session.query('USE shop');
-    while (!state.isOver) for (const sql of statements) await session.query(sql);
+    while (!state.isOver && !signal.aborted) for (const sql of statements) await session.query(sql);
   })();
   return async () => {
     state.isOver = true;
@@ -86,20 +101,20 @@ test('lists no table if there are too many, counting partitions', LIMIT, async (
   await root.query('DROP TABLE parts');
 });
 
-test('finds no difference during writes, XA transactions and DDL', LIMIT, async () => {
+test('finds no difference during writes, XA transactions and DDL', LIMIT, async ({ signal }) => {
   await root.query(`CREATE TABLE counter (id INT PRIMARY KEY, n INT);
     INSERT INTO counter ${numbers(9)} SELECT i, 0 FROM n;
     CREATE TABLE one (id INT PRIMARY KEY); INSERT INTO one VALUES (1);
     CREATE TABLE other (id INT PRIMARY KEY); INSERT INTO other VALUES (2), (3)`);
   const add = (id) => `UPDATE counter SET n = n + 1 WHERE id = ${id}`;
   const stops = await Promise.all([
-    ...[1, 2, 3, 4, 5, 6, 7, 8].map((id) => repeat(add(id))),
-    repeat(`XA START 'x'; ${add(9)}; XA END 'x'; XA PREPARE 'x'`, "XA COMMIT 'x'"),
-    repeat('RENAME TABLE one TO was, other TO one, was TO other', 'DO SLEEP(0.05)'),
+    ...[1, 2, 3, 4, 5, 6, 7, 8].map((id) => repeat(signal, add(id))),
+    repeat(signal, `XA START 'x'; ${add(9)}; XA END 'x'; XA PREPARE 'x'`, "XA COMMIT 'x'"),
+    repeat(signal, 'RENAME TABLE one TO was, other TO one, was TO other', 'DO SLEEP(0.05)'),
   ]);
   try {
     for (let round = 0; round < 3; round += 1) {
-      const result = await verify();
+      const result = await verify(signal);
       assert.equal(result.state, 'equal', result.text);
     }
   } finally {

@@ -172,7 +172,8 @@ export class Comparer {
     const { context, eligibility } = this.#options;
     const { comparisons, clock } = context;
     if (comparisons.listing?.epoch !== primary.status.row?.epoch) return IDLE_MS;
-    const ready = comparisons.size === 0 ? [] : eligibility.ready(primary);
+    const needsAll = clock.now() < this.#hurryUntil.regular;
+    const ready = comparisons.size === 0 ? [] : eligibility.ready(primary, needsAll);
     const task = this.#nextTask(ready);
     this.#current = task;
     if (task === undefined) {

@@ -5,6 +5,7 @@ import { whyIncomparable } from '../decide/repair/comparable.ts';
 import { servingPrimary } from '../decide/roles.ts';
 import type { Diagnostics } from '../diagnose/diagnostics.ts';
 import type { ControlLoop } from '../loop.ts';
+import { CATCH_UP_SECONDS } from './align.ts';
 import type { Participants } from './round.ts';
 
 /** A replica with more lag would hold up the comparison of the other. */
@@ -51,11 +52,16 @@ export class Eligibility {
     return [...this.obstacles(primary)].flatMap(([name, why]) => (why === undefined ? name : []));
   }
 
-  /** The comparable replicas that hardly lag. */
-  ready(primary: ReachableMember): readonly string[] {
+  /**
+   * The comparable replicas that hardly lag.
+   * @param needsAll includes every replica that can catch up with a snapshot. A command that needs
+   * all replicas gains nothing by leaving one for later, and under a steady load its lag may never end
+   */
+  ready(primary: ReachableMember, needsAll = false): readonly string[] {
+    const mostLagMs = needsAll ? 1000 * CATCH_UP_SECONDS : MOST_LAG_MS;
     const lagging = this.#context.watch
       .known()
-      .filter((member) => this.#diagnostics.lagMs(member, primary) >= MOST_LAG_MS);
+      .filter((member) => this.#diagnostics.lagMs(member, primary) >= mostLagMs);
     return this.comparable(primary).filter((name) => !lagging.some((one) => one.name === name));
   }
 

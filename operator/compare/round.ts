@@ -24,6 +24,8 @@ export interface Participants {
 export class Round {
   readonly participants: Participants;
   readonly beganAt: number;
+  /** When the last snapshot was started. That is after {@link beganAt} by the replicas' lag. */
+  alignedAt: number;
   readonly #access: Access;
   readonly #over = new AbortController();
   readonly #primary: MemberSessions;
@@ -34,6 +36,7 @@ export class Round {
   constructor(access: Access, participants: Participants) {
     this.participants = participants;
     this.beganAt = access.clock.now();
+    this.alignedAt = this.beganAt;
     this.#access = access;
     const sessionsOf = (member: MemberAddress): MemberSessions =>
       new MemberSessions(access, member, this.#over.signal);
@@ -57,6 +60,7 @@ export class Round {
       await this.#primary.query('watcher', `BEGIN; SELECT 1 FROM ${guarded} LIMIT 0`);
     }
     await this.#explained(align(this.#primary, this.#replicas));
+    this.alignedAt = this.#access.clock.now();
   }
 
   /** @throws Error unless the guard's transaction has lasted until now */

@@ -6,11 +6,15 @@ import type { ListedTable } from './listing.ts';
 import { nextRange } from './ranges.ts';
 import { Round, type Participants } from './round.ts';
 
-/** A snapshot is not used for longer, because it keeps InnoDB from purging its undo log. */
+/**
+ * Snapshots are not read for longer, because they keep InnoDB from purging its undo log. The wait for
+ * lagging replicas does not count, or it could leave time for only one range.
+ */
 const ROUND_MS = 10_000;
 /** Ranges are sized to take about this long. */
 const RANGE_MS = 200;
 const FIRST_RANGE_ROWS = 1000;
+const REREAD_PAUSE_MS = 50;
 
 /** ER_BAD_DB_ERROR, ER_BAD_FIELD_ERROR, ER_NO_SUCH_TABLE and ER_TABLESPACE_DISCARDED. */
 const MISSING = new Set([1049, 1054, 1146, 1814]);
@@ -25,6 +29,16 @@ export interface Scanned {
   readonly rest: string | undefined;
   /** How long the members were busy reading. */
   readonly busyMs: number;
+}
+
+/** A range that has differed once. */
+interface Mismatch {
+  readonly table: ListedTable;
+  readonly rows: string | undefined;
+  /** The replicas on which it differed. */
+  readonly suspects: readonly string[];
+  /** When its first read began. */
+  readonly began: number;
 }
 
 /** Compares tables range by range, and renews the snapshots as needed. */
@@ -53,7 +67,7 @@ export class Scanner {
 
   /** Ends the snapshots, unless they are still of use after this pause. */
   prepareFor(pauseMs: number): void {
-    const ageMs = this.#access.clock.now() - (this.#round?.beganAt ?? 0);
+    const ageMs = this.#access.clock.now() - (this.#round?.alignedAt ?? 0);
     if (ageMs + pauseMs > ROUND_MS) this.end();
   }
 
@@ -80,13 +94,14 @@ export class Scanner {
     const reader = round.reader(members.primary.name);
     const next = { from, size: this.#size, isDense: this.#isDense && from !== undefined };
     const { rows, rest } = await nextRange(reader, table, next);
-    const { differing, rowCount } = await compare(round, table, rows);
+    const { differing: suspects, rowCount } = await compare(round, table, rows);
     const busyMs = clock.now() - began;
     this.#isDense &&= rowCount >= this.#size / 2;
     this.#size = Math.ceil(
       Math.max(1, Math.min(this.#size, rowCount)) * Math.min(RANGE_MS / busyMs, 8),
     );
-    if (differing.length === 0) return { differing, rowCount, rest, busyMs };
+    const differing = await this.#reread(round, { table, rows, suspects, began });
+    if (differing.length === 0) return { differing, rowCount, rest, busyMs: clock.now() - began };
     // Snapshots do not hide all DDL, and one member may have run more of it than another. So only a
     // difference that remains while DDL is locked out counts.
     const guarded = await this.#begin(members, table.path);
@@ -96,13 +111,35 @@ export class Scanner {
     return { ...confirmed, rest, busyMs: clock.now() - began };
   }
 
+  /**
+   * Reads a range that differs again from the same snapshots, for at most as long as new ones would
+   * take. Lagging replicas may have yet to run the primary's DDL. They would also make a guarded round
+   * fail whenever more DDL follows, because it must not delay that DDL while they catch up.
+   * @returns the replicas that never had the primary's rows
+   */
+  async #reread(
+    round: Round,
+    { table, rows, suspects, began }: Mismatch,
+  ): Promise<readonly string[]> {
+    const { clock } = this.#access;
+    const { beganAt, alignedAt } = round;
+    const deadline = Math.min(began + (alignedAt - beganAt), alignedAt + ROUND_MS);
+    let remaining = suspects;
+    while (remaining.length > 0 && clock.now() + REREAD_PAUSE_MS < deadline) {
+      await clock.sleep(REREAD_PAUSE_MS);
+      remaining = (await compare(round, table, rows, remaining)).differing;
+    }
+    return remaining;
+  }
+
   #roundOf(members: Participants): Round | undefined {
     const names = ({ primary, replicas }: Participants): string =>
       [primary, ...replicas].map(({ name }) => name).join();
     const round = this.#round;
     const isUsable =
       round?.isOver === false &&
-      round.beganAt > Math.max(this.#expiredAt, this.#access.clock.now() - ROUND_MS) &&
+      round.beganAt > this.#expiredAt &&
+      round.alignedAt > this.#access.clock.now() - ROUND_MS &&
       round.participants.areCurrent() &&
       names(round.participants) === names(members);
     return isUsable ? round : undefined;
@@ -120,8 +157,9 @@ async function compare(
   round: Round,
   table: ListedTable,
   rows: string | undefined,
+  replicas: readonly string[] = round.participants.replicas.map(({ name }) => name),
 ): Promise<Pick<Scanned, 'differing' | 'rowCount'>> {
-  const { primary, replicas } = round.participants;
+  const { primary } = round.participants;
   const columns = await columnsOf(round.reader(primary.name), table);
   if (columns.length === 0) throw new Error('DDL has changed the table');
   const sql = fingerprintQuery(table, columns, { range: rows });
@@ -133,10 +171,10 @@ async function compare(
   };
   const [expected, ...found] = await Promise.all([
     read(primary.name),
-    ...replicas.map(({ name }) => read(name).catch(missing)),
+    ...replicas.map((name) => read(name).catch(missing)),
   ]);
   return {
-    differing: replicas.filter((_, index) => found[index] !== expected).map(({ name }) => name),
+    differing: replicas.filter((_, index) => found[index] !== expected),
     rowCount: Number.parseInt(expected),
   };
 }
