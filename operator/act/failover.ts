@@ -1,7 +1,7 @@
 import type { Failover } from '../decide/decision.ts';
-import { siteOf } from '../site/decide.ts';
+import { hasHandedOver, siteOf } from '../site/decide.ts';
 import { alertClients } from './alert-clients.ts';
-import { type Context, ownSite, handOverOf, RefusedError } from './context.ts';
+import { AbandonedError, type Context, ownSite, handOverOf, RefusedError } from './context.ts';
 import { drain } from './drain.ts';
 import { elect } from './elect.ts';
 import { fence } from './fence.ts';
@@ -23,6 +23,8 @@ export async function failover(unprepared: Context, decided: Failover): Promise<
   void alertClients(context, decided);
   const plan = await drain(context, decided);
   const responding = await pollQuorum(context, plan);
+  if (plan.site !== ownSite(context) && hasHandedOver(responding, ownSite(context)))
+    throw new AbandonedError('this site has already handed the writes over');
   const fenced = await fence(context, plan, responding);
   const winner = await elect(context, plan, fenced);
   // The winner has every acknowledged epoch row, and with it any handover to the other site.

@@ -5,6 +5,7 @@ import { isReceiving } from '../decide/repair/backlog.ts';
 import { hasHungCommits } from '../decide/repair/compare.ts';
 import { isBlockedByProxy } from '../decide/repair/sync-proxy.ts';
 import { commitNothing, writeEpochRow } from '../mysql/epoch-row.ts';
+import { siteOf } from '../site/decide.ts';
 import { controlOf, type Context, ownSite } from './context.ts';
 import type { Promotion } from './promotion.ts';
 
@@ -32,13 +33,18 @@ export async function recordEpoch(context: Context, promotion: Promotion): Promi
       ? { site: ownSite(context), member: name }
       : { site: handOverTo, member: '' },
   );
+  // The election cannot see a handover that still awaits its acknowledgment. If this row followed
+  // it, the other site would later receive both, and could act on the first.
+  const peer = context.platform.sites?.read()?.peer;
+  const isOrdinary = handOverTo === undefined && siteOf(status.row) === ownSite(context);
+  const unless = peer && isOrdinary ? formatWriter({ site: peer.id, member: '' }) : undefined;
   await controlOf(context, name).inOwnSession(async (session) => {
     const write = async (): Promise<void> => {
       // An earlier promotion attempt may still be waiting for a replica's acknowledgment, with the
       // epoch row locked. So commit an empty transaction first. Acknowledging that transaction also
       // acknowledges the earlier commit, which releases the lock.
       if (status.source && !status.superReadOnly) await commitNothing(session, STATEMENT_MS);
-      await writeEpochRow(session, { member, epoch }, STATEMENT_MS);
+      await writeEpochRow(session, { member, epoch, unless }, STATEMENT_MS);
     };
     const written = new AbortController();
     try {

@@ -76,6 +76,7 @@ export interface Repair {
 /**
  * An action on one member of a standby site:
  * - `apply`: apply the relay log that this site's last primary has sent.
+ * - `point`: go offline, and name the other site as the source without connecting to it.
  * - `follow`: replicate from the other site, and serve reads. `receives` starts the receiver, and
  *   `counts` admits the member to the quorum.
  * - `close`: refuse clients and stop receiving, because the member has diverged.
@@ -84,7 +85,7 @@ export interface Repair {
  */
 export type StandbyStep = Pick<Repair, 'member' | 'reason'> &
   (
-    | { readonly action: 'apply' | 'close' | 'give up' }
+    | { readonly action: 'apply' | 'point' | 'close' | 'give up' }
     | { readonly action: 'follow'; readonly receives: boolean; readonly counts: boolean }
     | { readonly action: 'seed'; readonly donor: string | undefined }
   );

@@ -28,6 +28,11 @@ const WRITE_ROW = `INSERT INTO ${EPOCH_TABLE}
     promoted_at = IF(new.epoch > epoch.epoch, new.promoted_at, epoch.promoted_at),
     epoch = GREATEST(new.epoch, epoch.epoch)`;
 
+/** Like `WRITE_ROW`, but leaves a row with the given `member` as it is. */
+const REPLACE_ROW = `UPDATE ${EPOCH_TABLE}
+  SET epoch = ?, member = ?, server_uuid = @@global.server_uuid, promoted_at = NOW(6)
+  WHERE id = 1 AND member <> ? AND epoch < ?`;
+
 type Run = (sql: string, deadlineMs?: number) => Promise<readonly Row[]>;
 
 /** Creates the service's schema, the operator's schema and the epoch table, if they are missing. */
@@ -68,15 +73,20 @@ export async function commitNothing(
 
 /**
  * Writes the epoch row, which records a member's promotion, and waits until a replica acknowledges
- * the commit.
+ * the commit. With `unless`, it does not replace a row whose `member` has that value.
  * @throws Error if a concurrent promotion committed first
  */
 export async function writeEpochRow(
   session: AdminSession,
-  { member, epoch }: Pick<EpochRow, 'member' | 'epoch'>,
+  {
+    member,
+    epoch,
+    unless,
+  }: Pick<EpochRow, 'member' | 'epoch'> & { readonly unless?: string | undefined },
   deadlineMs = ACKNOWLEDGED_MS,
 ): Promise<void> {
-  await session.query(WRITE_ROW, deadlineMs, [epoch, member]);
+  if (unless === undefined) await session.query(WRITE_ROW, deadlineMs, [epoch, member]);
+  else await session.query(REPLACE_ROW, deadlineMs, [epoch, member, unless, epoch]);
   const check = `SELECT epoch, server_uuid = @@global.server_uuid AS own FROM ${EPOCH_TABLE}`;
   const [row] = await session.query(check, CHECK_MS);
   if (Number(row?.['epoch']) === epoch && row?.['own'] === 1) return;

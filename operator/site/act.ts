@@ -26,8 +26,16 @@ export async function runStep(
   await context.followings.get(member);
   await context.locks.of(member).take();
   if (step.action === 'apply') return control.startApplier(await control.status());
-  if (needsDemotion(await control.status()) && (await demote(context, member)) === 'restarted')
-    return;
+  if (step.action === 'point') {
+    await control.run('SET GLOBAL offline_mode = ON');
+    return changeSource(context, control);
+  }
+  const before = await control.status();
+  if (needsDemotion(before)) {
+    if ((await demote(context, member)) === 'restarted') return;
+    // A demotion completes hung commits, of which the decision did not know.
+    if (!contains(before.executed, (await control.status()).executed)) return;
+  }
   switch (step.action) {
     case 'follow':
       return followPeer(context, step, task);

@@ -39,6 +39,13 @@ export const divergenceOf = ({ status }: ReachableMember, site: SiteObservation)
 const needsSeed = ({ status }: ReachableMember): boolean =>
   status.isGivenUp || status.row === undefined;
 
+export const allRespond = (members: readonly MemberObservation[]): boolean =>
+  responding(members).length === members.length;
+
+/** Whether the responding members have each acknowledged epoch row that any member has. */
+export const seesEveryRow = (members: readonly MemberObservation[]): boolean =>
+  allRespond(members) || responding(members).filter(counts).length >= quorum(members.length);
+
 /** Why replication cannot give the member the writable site's data. */
 function whyOutdated(member: ReachableMember, site: SiteObservation): string | undefined {
   const peer = activePeerOf(site);
@@ -85,6 +92,16 @@ function seeding(member: ReachableMember, standby: Standby): StandbyStep | undef
   return { member: member.name, action: 'seed', reason, donor: donor?.name };
 }
 
+/** Whether the member would open with a handover that only it knows to be final. */
+const awaitsSecond = (
+  { name, status }: ReachableMember,
+  { members, site, row }: Standby,
+): boolean =>
+  status.offline &&
+  row?.member === '' &&
+  activePeerOf(site) === undefined &&
+  !responding(members).some((one) => one.name !== name && one.status.receiver.isToPeer);
+
 function stepFor(member: ReachableMember, standby: Standby): StandbyStep | undefined {
   const { name, status } = member;
   const { site, row } = standby;
@@ -106,14 +123,34 @@ function stepFor(member: ReachableMember, standby: Standby): StandbyStep | undef
   const mayFollow = isCurrent || (isContained && activePeerOf(site) !== undefined);
   const hasMoved = isContained && site.peer !== undefined && !follows(status, site.peer);
   const moved = hasMoved ? 'the address of the other site has changed' : undefined;
-  const reason = mayFollow ? (whyFollow(member, isCurrent, isContained) ?? moved) : undefined;
-  if (reason === undefined) return undefined;
-  return { member: name, action: 'follow', reason, receives: isContained, counts: isCurrent };
+  // A wiped member may have acknowledged for a primary of this site that is now away.
+  const mayCount = isCurrent && (activePeerOf(site) !== undefined || seesEveryRow(standby.members));
+  const reason = mayFollow ? (whyFollow(member, mayCount, isContained) ?? moved) : undefined;
+  if (reason === undefined || awaitsSecond(member, standby)) return undefined;
+  return { member: name, action: 'follow', reason, receives: isContained, counts: mayCount };
+}
+
+/**
+ * The gateway must send a handover only after a quorum points at the other site. Every later quorum
+ * then knows that it is final, and none writes it again, which the other site would never receive.
+ * So one member goes first, and stays offline.
+ */
+function firstSteps({ members, site, row }: Standby): readonly StandbyStep[] | undefined {
+  const current = responding(members).filter(
+    (one) => !needsSeed(one) && one.status.row?.epoch === row?.epoch,
+  );
+  const isBegun = current.some(({ status }) => status.receiver.isToPeer);
+  if (row?.member !== '' || isBegun || activePeerOf(site) !== undefined) return undefined;
+  const closed = current.filter(({ status }) => status.offline || needsDemotion(status));
+  const reason = 'it records that the handover is final';
+  return (closed.length > 0 ? closed : current)
+    .filter(({ work }) => work === undefined)
+    .map(({ name }) => ({ member: name, action: 'point', reason }));
 }
 
 function whyFollow(
   { status }: ReachableMember,
-  isCurrent: boolean,
+  mayCount: boolean,
   isContained: boolean,
 ): string | undefined {
   const { receiver, applier } = status;
@@ -122,7 +159,7 @@ function whyFollow(
     return isContained ? `its applier stopped: ${applier.error.slice(0, 200)}` : undefined;
   if (!applier.running) return 'its replication applier thread is stopped';
   if (isContained && receiver.state === 'off') return 'its replication receiver thread is stopped';
-  if (isCurrent && (status.promise?.own !== true || status.isMarkedErrant))
+  if (mayCount && (status.promise?.own !== true || status.isMarkedErrant))
     return 'it does not count toward the quorum yet';
   return status.offline ? 'it is in offline_mode' : undefined;
 }
@@ -161,9 +198,11 @@ export function planStandby(
 ): Decision {
   const standby = { members, site, row };
   const reachable = responding(members);
-  const steps = reachable
-    .filter(({ work }) => work === undefined)
-    .flatMap((member) => stepFor(member, standby) ?? []);
+  const steps =
+    firstSteps(standby) ??
+    reachable
+      .filter(({ work }) => work === undefined)
+      .flatMap((member) => stepFor(member, standby) ?? []);
   const diverged = reachable
     .filter((one) => !needsSeed(one) && !isDispensable(one, standby))
     .map((one) => divergenceOf(one, site))

@@ -12,8 +12,8 @@ import {
   type ReachableMember,
 } from '../decide/observation.ts';
 import { counts } from '../decide/quorum.ts';
-import { servingPrimary } from '../decide/roles.ts';
-import { planStandby } from './decide-standby.ts';
+import { isHalfDone, isOpen, servingPrimary } from '../decide/roles.ts';
+import { allRespond, planStandby, seesEveryRow } from './decide-standby.ts';
 import { activePeerOf, type SiteObservation } from './observation.ts';
 
 /* Decides whether this site may have a primary. docs/internals/sites.md has the reasons. */
@@ -34,27 +34,66 @@ export function decideAmongSites(
   decideWithin: (observation: ClusterObservation) => Decision,
 ): Decision {
   const { members, site } = observation;
-  const row = highestRow(responding(members));
   if (site?.peer === undefined)
     return refuseWithoutPeer(members, site?.id ?? FIRST_SITE) ?? decideWithin(observation);
-  if (!isStandby(observation)) return unlessDeposed(observation, site, decideWithin(observation));
+  const stray = strayAmong(members, site);
+  if (!isStandby(observation) && stray === undefined)
+    return unlessDeposed(observation, site, decideWithin(observation));
   const reachable = responding(members);
-  if (reachable.length < quorum(members.length)) {
-    const reason = `only ${reachable.length} of ${members.length} members respond`;
-    return { kind: 'wait', situation: 'no-primary', reason };
-  }
+  if (reachable.length < quorum(members.length))
+    return waiting(`only ${reachable.length} of ${members.length} members respond`);
   // Such a relay log can have a later epoch row, which names this site again.
   const applying = reachable.filter(hasOwnBacklog);
-  if (applying.length > 0) {
-    const reason = 'the last transactions of this site are being applied';
-    const steps = applying.map(({ name }) => ({ member: name, action: 'apply' as const, reason }));
-    return { kind: 'standby', situation: 'no-primary', reason, steps };
-  }
-  if (row === undefined || !isHandover(row) || isFinal(row, members))
+  if (applying.length > 0)
+    return stepping(applying, 'apply', 'the last transactions of this site are being applied');
+  if (stray === undefined ? isHalfDone(reachable) && !seesEveryRow(members) : !allRespond(members))
+    return waiting('a member that does not respond may have taken part in a promotion');
+  if (stray?.status.isGivenUp === false)
+    return stepping([stray], 'give up', 'it alone has the epoch row of an abandoned promotion');
+  const row = highestRow(reachable.filter((one) => one !== stray));
+  if (row === undefined || !isHandover(row) || isFinal(row, members) || isRejoining(members, site))
     return planStandby(observation, site, row);
   const reason = 'the handover to the other site was interrupted';
   return handingOver(planFailover(observation, 'half-done', { reason }), siteOf(row));
 }
+
+const waiting = (reason: string): Decision => ({ kind: 'wait', situation: 'no-primary', reason });
+
+function stepping(
+  members: readonly ReachableMember[],
+  action: 'apply' | 'give up',
+  reason: string,
+): Decision {
+  const steps = members.map(({ name }) => ({ member: name, action, reason }));
+  return { kind: 'standby', situation: 'no-primary', reason, steps };
+}
+
+/**
+ * The member that wrote the highest epoch row, if the others have gone back to following the other
+ * site without it. Electing it would resume a forced promotion, perhaps weeks later. Only when all
+ * members respond is it certain that the row was never acknowledged.
+ */
+function strayAmong(
+  members: readonly MemberObservation[],
+  { id }: SiteObservation,
+): ReachableMember | undefined {
+  const reachable = responding(members);
+  const row = highestRow(reachable);
+  const writer = reachable.find(({ status }) => status.serverUuid === row?.serverUuid);
+  if (row === undefined || writer === undefined || isOpen(writer)) return undefined;
+  const others = reachable.filter((one) => one !== writer);
+  const theirs = highestRow(others);
+  const lacksRow = (one: ReachableMember): boolean =>
+    counts(one) && (one.status.receiver.isToPeer === true || hasAppliedAll(one.status));
+  const wentBack = ({ status }: ReachableMember): boolean =>
+    status.receiver.isToPeer === true && (status.promise?.epoch ?? 0) >= row.epoch;
+  const isAlone = theirs !== undefined && theirs.epoch < row.epoch && siteOf(theirs) !== id;
+  return isAlone && others.every(lacksRow) && others.some(wentBack) ? writer : undefined;
+}
+
+/** Members that are given up cannot repeat a handover, and the other site does not need one. */
+const isRejoining = (members: readonly MemberObservation[], site: SiteObservation): boolean =>
+  activePeerOf(site) !== undefined && responding(members).some(({ status }) => status.isGivenUp);
 
 const hasOwnBacklog = ({ status }: ReachableMember): boolean =>
   !status.receiver.isToPeer &&
@@ -77,6 +116,17 @@ function isFinal({ epoch }: EpochRow, members: readonly MemberObservation[]): bo
   );
 }
 
+/** Whether the other site may have a handover, after which this one must commit nothing more. */
+export function hasHandedOver(members: readonly MemberObservation[], id: string): boolean {
+  const having = responding(members).filter(
+    ({ status }) => status.row?.epoch === highestRow(responding(members))?.epoch,
+  );
+  return having.some(
+    ({ status: { row, receiver } }) =>
+      row !== undefined && isHandover(row) && siteOf(row) !== id && receiver.isToPeer === true,
+  );
+}
+
 /** Gives way to a site that an administrator has promoted by force. */
 function unlessDeposed(
   observation: ClusterObservation,
@@ -85,10 +135,8 @@ function unlessDeposed(
 ): Decision {
   const { members } = observation;
   const primary = servingPrimary(members);
-  if (site.contact.kind === 'not polled' && decision.kind === 'failover' && primary === undefined) {
-    const reason = 'checking whether the other site has been promoted';
-    return { kind: 'wait', situation: 'no-primary', reason };
-  }
+  if (site.contact.kind === 'not polled' && decision.kind === 'failover' && primary === undefined)
+    return waiting('checking whether the other site has been promoted');
   const { peer, id } = site;
   const theirs = activePeerOf(site)?.epoch ?? -1;
   const own = highestRow(members)?.epoch ?? 0;
