@@ -235,6 +235,11 @@ export class ClusterWatch {
     this.#lastEpoch = Math.max(this.#lastEpoch, epoch);
   }
 
+  /** Call it while the other site accepts writes, which supersedes this site's promotions. */
+  forgetEpoch(): void {
+    this.#lastEpoch = 0;
+  }
+
   get lastEpoch(): number {
     return this.#lastEpoch;
   }

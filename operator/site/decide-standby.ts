@@ -124,7 +124,8 @@ function stepFor(member: ReachableMember, standby: Standby): StandbyStep | undef
   const hasMoved = isContained && site.peer !== undefined && !follows(status, site.peer);
   const moved = hasMoved ? 'the address of the other site has changed' : undefined;
   // A wiped member may have acknowledged for a primary of this site that is now away.
-  const mayCount = isCurrent && (activePeerOf(site) !== undefined || seesEveryRow(standby.members));
+  const isLatest = activePeerOf(site)?.epoch === row?.epoch || seesEveryRow(standby.members);
+  const mayCount = isCurrent && isLatest;
   const reason = mayFollow ? (whyFollow(member, mayCount, isContained) ?? moved) : undefined;
   if (reason === undefined || awaitsSecond(member, standby)) return undefined;
   return { member: name, action: 'follow', reason, receives: isContained, counts: mayCount };

@@ -108,23 +108,26 @@ const handingOver = (decision: Decision, site: string): Decision =>
  * Whether every later election on this site will find a handover. A member follows the other site
  * only after an operator has established that.
  */
-function isFinal({ epoch }: EpochRow, members: readonly MemberObservation[]): boolean {
-  const having = responding(members).filter(({ status }) => status.row?.epoch === epoch);
-  const bound = having.filter((one) => counts(one) && (one.status.promise?.epoch ?? 0) <= epoch);
-  return (
-    bound.length >= quorum(members.length) || having.some(({ status }) => status.receiver.isToPeer)
+function isFinal(row: EpochRow, members: readonly MemberObservation[]): boolean {
+  const bound = having(row, members).filter(
+    (one) => counts(one) && (one.status.promise?.epoch ?? 0) <= row.epoch,
   );
+  return bound.length >= quorum(members.length) || isFollowed(row, members);
 }
+
+const having = (
+  { epoch }: EpochRow,
+  members: readonly MemberObservation[],
+): readonly ReachableMember[] =>
+  responding(members).filter(({ status }) => status.row?.epoch === epoch);
+
+const isFollowed = (row: EpochRow, members: readonly MemberObservation[]): boolean =>
+  having(row, members).some(({ status }) => status.receiver.isToPeer);
 
 /** Whether the other site may have a handover, after which this one must commit nothing more. */
 export function hasHandedOver(members: readonly MemberObservation[], id: string): boolean {
-  const having = responding(members).filter(
-    ({ status }) => status.row?.epoch === highestRow(responding(members))?.epoch,
-  );
-  return having.some(
-    ({ status: { row, receiver } }) =>
-      row !== undefined && isHandover(row) && siteOf(row) !== id && receiver.isToPeer === true,
-  );
+  const row = highestRow(responding(members));
+  return row !== undefined && isHandover(row) && siteOf(row) !== id && isFollowed(row, members);
 }
 
 /** Gives way to a site that an administrator has promoted by force. */
@@ -153,10 +156,7 @@ function refuseWithoutPeer(
   id: string,
 ): Decision | undefined {
   const row = highestRow(members);
-  const isForeign = responding(members).some(
-    ({ status }) => status.row?.epoch === row?.epoch && status.receiver.isToPeer,
-  );
-  if (row === undefined || (siteOf(row) === id && !isForeign)) return undefined;
+  if (row === undefined || (siteOf(row) === id && !isFollowed(row, members))) return undefined;
   if (servingPrimary(members) !== undefined) return undefined;
   return {
     kind: 'refuse',

@@ -143,7 +143,9 @@ export class PeerWatch {
     const executed = peer.isActive ? peer.executed : own.find((one) => one.source)?.executed;
     if (executed === undefined) return;
     const followers = peer.isActive ? own : [peer];
+    // Nobody ever reaches a position that a forced promotion has given up.
     const pending = this.#positions
+      .filter((position) => contains(executed, position.executed))
       .filter((position) => followers.some((one) => !contains(one.executed, position.executed)))
       .filter((_, index, all) => all.length < MAX_POSITIONS || index % 2 === 0);
     this.#positions = [...pending, { at: this.#options.clock.now(), executed }];

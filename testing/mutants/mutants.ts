@@ -5,6 +5,7 @@ import { GROUP_SYNC_MUTANTS } from './group-sync.ts';
 import { HUNG_FILE_MUTANTS } from './hung-files.ts';
 import { OVERLOAD_MUTANTS } from './overload.ts';
 import { REWIND_MUTANTS } from './rewind.ts';
+import { SITE_MUTANTS } from './sites.ts';
 
 /**
  * A code change that removes one of the operator's safety rules. The simulation must detect the
@@ -577,6 +578,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LOCKS,
   ...DEMOTIONS,
   ...GATEWAY_MUTANTS,
+  ...SITE_MUTANTS,
   ...OVERLOAD_MUTANTS,
   ...HUNG_FILE_MUTANTS,
   ...REWIND_MUTANTS,

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { runAll } from '../simulation/pool.ts';
 import { SCENARIOS } from '../simulation/scenarios/scenarios.ts';
 import { seededSchedules } from '../simulation/seeds.ts';
+import { SITE_SCENARIOS } from '../simulation/sites/schedules.ts';
 import { MUTANTS } from './mutants.ts';
 
 /**
@@ -33,10 +34,10 @@ for (const { name, scenario, rule, edits } of MUTANTS) {
     `the simulation catches the mutant ${name}, which removes this rule: ${rule}`,
     { timeout: 600_000 },
     async () => {
-      const expected = SCENARIOS.filter((one) => one.name === scenario);
+      const expected = [...SCENARIOS, ...SITE_SCENARIOS].filter((one) => one.name === scenario);
       assert.equal(expected.length, 1, `no scenario is named ${scenario}`);
       const schedules =
-        ALONE > 0
+        ALONE > 0 && expected[0]?.schedule.standby !== true
           ? seededSchedules(1, ALONE)
           : [...variantsOf(expected), ...variantsOf(SCENARIOS), ...seededSchedules(1, SEEDS)];
       const { violations, done } = await runAll(schedules, { edits, stopAtFirst: true });

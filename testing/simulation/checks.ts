@@ -56,7 +56,7 @@ export class SafetyChecks implements Checks {
     const isOpen = member.mysqld?.isOpen === true;
     if (isOpen && !this.#open.has(member)) this.#opened(member);
     if (!isOpen) this.#open.delete(member);
-    const voices = this.#system.members.filter((one) => this.#canAcknowledge(one));
+    const voices = this.#system.members.filter((one) => this.canAcknowledge(one));
     if (voices.length > 1)
       this.broken(
         'at most one primary acknowledges',
@@ -64,7 +64,7 @@ export class SafetyChecks implements Checks {
       );
   }
 
-  #canAcknowledge({ mysqld, index }: ModelMember): boolean {
+  canAcknowledge({ mysqld, index }: ModelMember): boolean {
     if (mysqld?.isOpen !== true) return false;
     const { members, addresses } = this.#system;
     const host = addresses[index]?.host;
@@ -93,7 +93,7 @@ export class SafetyChecks implements Checks {
       // When a frozen member resumes, it can run a delayed operator command and become writable,
       // although a newer primary exists. This is a violation only if a replica could acknowledge
       // that member's writes.
-      if (!this.#canAcknowledge(member)) return;
+      if (!this.canAcknowledge(member)) return;
       this.broken(
         'epochs only increase',
         `${member.name} becomes writable in epoch ${epoch}, after ${this.newestOpened}`,

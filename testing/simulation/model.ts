@@ -1,7 +1,9 @@
 import type { Durability } from '../../common/mysql/durability.ts';
 import type { MemberAddress } from '../../common/mysql/members.ts';
+import type { Site } from '../../common/mysql/sites.ts';
 import type { ProxyRoute, SyncProxyReport } from '../../common/mysql/sync-proxy.ts';
 import type { Random } from '../../drills/random.ts';
+import type { AdminSession } from '../../operator/mysql/session.ts';
 import type { Lease } from './environment/lease.ts';
 import type { Way, Network } from './environment/network.ts';
 import type { Process, Timeline } from './environment/timeline.ts';
@@ -15,8 +17,12 @@ import type { Row, Transaction } from './mysql/transaction.ts';
  * directly on each other.
  */
 
-/** The complete state of one simulation run. */
+/** The complete state of one site. Most simulation runs have only one. */
 export interface SimulatedSystem {
+  /** The number of the first member, among those of all sites. */
+  readonly firstMember: number;
+  /** Set if there is another site. */
+  link?: Link;
   readonly timeline: Timeline;
   readonly network: Network;
   /** The random source for latencies and durations. */
@@ -36,6 +42,20 @@ export interface SimulatedSystem {
   readonly lease: Lease;
   /** The platform's durable record that the cluster has been bootstrapped. */
   initialized: boolean;
+}
+
+/** A site's access to the other site's gateway. */
+export interface Link {
+  /** What this site has recorded about both. */
+  site: Site;
+  /** The other site's primary, if its gateway can reach one. */
+  readonly primary: Mysqld | undefined;
+  /** How many members of the other site replicate from this member. */
+  streamsFrom(source: Mysqld): number;
+  /** Handles the arrival of a replica's connection request at the gateway. */
+  serve(replica: Mysqld, connection: Connection): void;
+  /** Opens a session for an operator's polls. */
+  open(host: number, process: Process): AdminSession;
 }
 
 /** A machine with one member: its disk, and mysqld while it runs. */
@@ -126,8 +146,9 @@ export interface ModelMember {
    * Purges committed transactions from the binary logs, as MySQL does after three days.
    * Transactions that only this member has are kept. A real cluster replicates or saves such
    * transactions within seconds, long before MySQL would purge them.
+   * @param before keeps what was logged from this time on
    */
-  purge(): void;
+  purge(before?: number): void;
   /** Purges all committed transactions from the binary logs. */
   purgeAll(): void;
   /** Discards the relay log, with all transactions that were received but not applied. */
@@ -415,6 +436,8 @@ export interface Checks {
   readonly newestOpened: number;
   /** The administrator's decision about rows that were written without binary logging. */
   unlogged: 'undecided' | 'kept' | 'discarded';
+  /** Whether a member is open, and has enough replicas to acknowledge a client's commit. */
+  canAcknowledge(member: ModelMember): boolean;
   /** Called when a member's variables, receiver or process state have changed. */
   changed(member: ModelMember): void;
   /**

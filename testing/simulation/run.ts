@@ -13,6 +13,7 @@ import { isRejected } from './mysql/applier.ts';
 import { type Disk, lateWrite } from './mysql/disk.ts';
 import { describe, type Transaction } from './mysql/transaction.ts';
 import { type Schedule, HEALED_MS } from './schedule.ts';
+import { TwoSites } from './sites/run.ts';
 import { Violation, type Rule } from './violation.ts';
 
 /** After all faults have ended, writes must resume and members must converge within these times. */
@@ -56,16 +57,14 @@ const contentsOf = (member: ModelMember): string =>
  * called from a promise callback.
  */
 export function run(schedule: Schedule, tell?: Tell): Outcome {
-  const simulation = new Simulation(schedule, tell);
+  const simulation = new (schedule.standby ? TwoSites : Simulation)(schedule, tell);
   try {
     return simulation.run();
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
-    return simulation.outcome({
-      rule: error.rule,
-      message: error.message,
-      at: simulation.system.timeline.now,
-    });
+    const { now } = simulation.system.timeline;
+    const violation = { rule: error.rule, message: error.message, at: now };
+    return { violation, refused: false, simulatedMs: now };
   }
 }
 

@@ -98,7 +98,20 @@ export type FaultKind =
    * `discard`).
    */
   | 'keep-data'
-  | 'discard-data';
+  | 'discard-data'
+  | SiteFaultKind;
+
+/** The faults and commands that need two sites. */
+export type SiteFaultKind =
+  | 'link-cut'
+  | 'link-slow'
+  /** Like `purge`, but keeps what a switch in progress still has to send. */
+  | 'site-purge'
+  /** `holdfast site switch`, on a site that accepts writes. */
+  | 'site-switch'
+  /** `holdfast site promote --accept-loss`, on a site that does not. */
+  | 'site-promote'
+  | 'site-rejoin';
 
 /**
  * The member that a fault targets, given as its role at that time or as its index. `there` means
@@ -125,6 +138,8 @@ export interface Fault {
    * triggered the fault.
    */
   readonly operator: 0 | 1 | 'there';
+  /** The site that a fault targets, by default the first. A trigger counts the statements of both. */
+  readonly site?: 0 | 1;
   /** The fault's duration. */
   readonly forMs: number;
 }
@@ -134,6 +149,8 @@ export interface Schedule {
   /** The seed for all random latencies and durations. */
   readonly seed: number;
   readonly operators: 1 | 2;
+  /** Adds a standby site. Times count from when it has its copy. */
+  readonly standby?: true;
   /**
    * Whether there is a Lease, as on Kubernetes. Its holder may kill the other operator's sessions.
    */
@@ -178,11 +195,11 @@ export interface Schedule {
 export const HEALED_MS = 28_000;
 
 /** Formats a fault for logs and reports. */
-export function describeFault({ at, on, kind, target, operator, forMs }: Fault): string {
+export function describeFault({ at, on, kind, target, operator, site, forMs }: Fault): string {
   const when =
     on === undefined
       ? `at ${(at / 1000).toFixed(3)} s`
       : `from ${(at / 1000).toFixed(3)} s, ${on.when} occurrence ${on.nth} of “${on.statement}”`;
   const whom = kind.startsWith('operator') ? `operator ${operator}` : String(target);
-  return `${when}: ${kind} of ${whom} for ${forMs} ms`;
+  return `${when}: ${kind} of ${whom}${site === undefined ? '' : ` on site ${site}`} for ${forMs} ms`;
 }

@@ -1,6 +1,9 @@
 /** The invariants that the simulation checks at every step and at the end of a run. */
 export type Rule =
   | 'at most one primary acknowledges'
+  | 'at most one site acknowledges'
+  | 'only a forced promotion makes sites diverge'
+  | 'a repeated switch finishes'
   | 'acknowledged writes are replicated'
   | 'acknowledged writes are synced'
   | 'no acknowledged write is lost'

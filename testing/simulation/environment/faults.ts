@@ -12,6 +12,7 @@ import {
   type Fault,
   type FaultKind,
   type Schedule,
+  type SiteFaultKind,
   type Trigger,
 } from '../schedule.ts';
 import { HOST } from './network.ts';
@@ -28,7 +29,9 @@ const STOP_TIMEOUT_MS = 20_000;
 const SLOW_MS = 50;
 const LEASE_LOST_MS = 3000;
 const OPERATORS = [HOST.operators, HOST.operators + 1];
-const OUTSIDE = [...OPERATORS, HOST.clients];
+const OUTSIDE = [...OPERATORS, HOST.clients, HOST.peer];
+
+const isOfSites = (kind: FaultKind): kind is SiteFaultKind => /^(?:link|site)-/.test(kind);
 
 /** The member and operator that a fault targets. */
 interface FaultSite {
@@ -43,14 +46,18 @@ export class Faults {
   readonly #system: SimulatedSystem;
   readonly #operators: readonly SimulatedOperator[];
   readonly #slowSyncMs: number | undefined;
+  readonly #onSites: ((fault: Fault) => void) | undefined;
   /** Faults that wait for a trigger statement, with the number of matches still needed. */
   readonly #waiting: { readonly fault: Fault; readonly on: Trigger; left: number }[] = [];
 
+  /** @param onSites injects the faults that need two sites */
   constructor(
     system: SimulatedSystem,
     operators: readonly SimulatedOperator[],
     { faults, slowSyncMs }: Schedule,
+    onSites?: (fault: Fault) => void,
   ) {
+    this.#onSites = onSites;
     this.#slowSyncMs = slowSyncMs;
     this.#system = system;
     this.#operators = operators;
@@ -106,11 +113,15 @@ export class Faults {
     this.#system.history?.note('fault', describeFault(fault));
     this.#system.timeline.unsettled = true;
     const operator = fault.operator === 'there' ? there?.operator : this.#operators[fault.operator];
-    this.#acts[fault.kind]({ member, operator, forMs: fault.forMs });
+    if (isOfSites(fault.kind)) this.#onSites?.(fault);
+    else this.#acts[fault.kind]({ member, operator, forMs: fault.forMs });
   }
 
   readonly #acts: Readonly<
-    Record<FaultKind, (blow: FaultSite & { readonly forMs: number }) => void>
+    Record<
+      Exclude<FaultKind, SiteFaultKind>,
+      (blow: FaultSite & { readonly forMs: number }) => void
+    >
   > = {
     kill: ({ member, forMs }) => this.#down(member, forMs, 'process'),
     power: ({ member, forMs }) => this.#down(member, forMs, 'machine'),

@@ -4,8 +4,11 @@ import type { Process, Timeline } from './timeline.ts';
 /** How many members there are. */
 export const N = 3;
 
-/** The host numbers of the first operator and of the clients. Members are numbered from 0. */
-export const HOST = { operators: 8, clients: 12 } as const;
+/**
+ * The host numbers of the first operator, the clients, and the other site's gateway. Members are
+ * numbered from 0.
+ */
+export const HOST = { operators: 8, clients: 12, peer: 13 } as const;
 
 /** One direction of a connection between two hosts. Packets arrive in the order sent. */
 export interface Way {

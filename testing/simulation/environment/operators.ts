@@ -1,4 +1,6 @@
+import { SITE_USER } from '../../../common/mysql/sites.ts';
 import { USERS } from '../../../common/names.ts';
+import type { JsonResponse } from '../../../common/system/status-server.ts';
 import type { Context } from '../../../operator/act/context.ts';
 import { assemble } from '../../../operator/assemble.ts';
 import type { keep } from '../../../operator/data-commands.ts';
@@ -79,6 +81,8 @@ export class SimulatedOperator {
       clock: clockOf(system, process),
       tally: NO_TALLY,
       open: async (options) => {
+        if (system.link !== undefined && options.login.user === SITE_USER)
+          return system.link.open(this.host, process);
         const session = await open(options);
         this.#sessions.add(session);
         void session.lost.then(() => this.#sessions.delete(session));
@@ -89,6 +93,7 @@ export class SimulatedOperator {
     this.loop = loop;
     this.context = context;
     context.watch.start();
+    void context.peer.run(new AbortController().signal);
     if (system.lease.isThere) this.#renew(process);
   }
 
@@ -149,6 +154,22 @@ export class SimulatedOperator {
     );
   }
 
+  /** Runs an administrator's command, which dies with the operator. */
+  command(
+    run: (context: Context, loop: ControlLoop) => Promise<JsonResponse>,
+    succeeded = nothing,
+  ): void {
+    const { context, loop, process } = this;
+    if (context === undefined || loop === undefined) return;
+    const note = (text: unknown): void => this.#system.history?.note('command', String(text));
+    const start = (): void =>
+      void run(context, loop).then((response) => {
+        note(response['text']);
+        succeeded();
+      }, note);
+    this.#system.timeline.after(0, start, process);
+  }
+
   /** Simulates a request to the Kubernetes API server, with latency in both directions. */
   #later<T>(request: () => T): Promise<T> {
     const { promise, resolve } = Promise.withResolvers<T>();
@@ -187,6 +208,14 @@ export class SimulatedOperator {
           .map((member) => [member.name, proxyAccess(member, this.host, process)]),
       ),
       notice: () => NO_NOTICE,
+      ...(system.link && {
+        sites: {
+          read: () => system.link?.site,
+          record: () => Promise.resolve(),
+          ca: '',
+          caFile: '',
+        },
+      }),
     };
   }
 }

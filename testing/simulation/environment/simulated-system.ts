@@ -18,6 +18,9 @@ interface Given extends Pick<SimulatedSystem, 'initialized' | 'watchStatement'> 
   readonly hasLease: boolean;
   readonly tell?: Tell | undefined;
   readonly ChecksOf?: typeof SafetyChecks;
+  /** Two sites share a timeline, and differ in `site`. */
+  readonly timeline?: Timeline;
+  readonly site?: number;
 }
 
 /** Creates a simulated system whose members have not started yet. */
@@ -28,9 +31,10 @@ export function newSystem({
   ChecksOf = SafetyChecks,
   initialized,
   watchStatement,
+  timeline = new Timeline(),
+  site = 0,
 }: Given): SimulatedSystem {
-  const timeline = new Timeline();
-  const random = new Random(seed, 2);
+  const random = new Random(seed, 2 + 10 * site);
   const members: ModelMember[] = [];
   const addresses = Array.from({ length: N }, (_, index) => ({
     name: `mysql-${index}`,
@@ -39,6 +43,7 @@ export function newSystem({
     adminPort: 33062,
   }));
   const system: SimulatedSystem = {
+    firstMember: site * N,
     timeline,
     random,
     members,

@@ -1,5 +1,5 @@
-import type { Way } from '../environment/network.ts';
-import type { Mysqld, Handler, Copy } from '../model.ts';
+import { HOST, type Way } from '../environment/network.ts';
+import type { ModelMember, Mysqld, Handler, Copy } from '../model.ts';
 import { Violation } from '../violation.ts';
 import { checkUnloggedStays } from './bypass.ts';
 import { clonedDisk } from './disk.ts';
@@ -57,17 +57,29 @@ export const trialClone: Handler = ({ member, system, receivesCopy }, _, { value
   else done({ errno: 1006, message: "Can't create database" });
 };
 
+/** The host through which a recipient reaches its donor. */
+const hostOf = (donor: ModelMember, recipient: ModelMember): number =>
+  donor.system === recipient.system ? donor.index : HOST.peer;
+
 /** Models CLONE: deletes all data, copies the donor's data, and exits mysqld. */
 export const clone: Handler = (mysqld, session, { values, done }) => {
   const { member, system } = mysqld;
-  const donor = system.members.find((one) => system.addresses[one.index]?.host === values[0]);
+  const isFromPeer = values[0] === system.link?.site.peer?.host;
+  const donor = isFromPeer
+    ? system.link?.primary?.member
+    : system.members.find((one) => system.addresses[one.index]?.host === values[0]);
+  if (donor === undefined && isFromPeer) return done(donorError('Connect failed'));
   if (donor === undefined)
     throw new ModelError(`CLONE from ${String(values[0])}: there is no such member.`);
   const from = donor.mysqld;
   if (mysqld.superReadOnly)
     done({ errno: 1290, message: 'The MySQL server is running with the --super-read-only option' });
   else if (mysqld.receivesCopy !== undefined) done({ errno: 3634, message: TOO_MANY });
-  else if (from === undefined || from.stopping || system.network.isCut(member.index, donor.index))
+  else if (
+    from === undefined ||
+    from.stopping ||
+    system.network.isCut(member.index, hostOf(donor, member))
+  )
     done(donorError('Connect failed'));
   else {
     if (member.version !== donor.version)
@@ -113,7 +125,7 @@ class SimulatedCopy implements Copy {
         outlivesClient: true,
         interrupt: () => this.#fail('is ended by a KILL'),
       });
-    const toDonor: Way = { from: member.index, to: this.#donor.member.index, last: 0 };
+    const toDonor: Way = { from: member.index, to: hostOf(this.#donor.member, member), last: 0 };
     system.timeline.after(
       system.random.spread(...FILES_MS),
       () => system.network.send(toDonor, () => this.#filesCopied(), this.#donor.process),
@@ -135,7 +147,11 @@ class SimulatedCopy implements Copy {
   #commitsOver(): void {
     const { member, process, system } = this.#recipient;
     const data = clonedDisk(this.#donor.member.disk);
-    const toRecipient: Way = { from: this.#donor.member.index, to: member.index, last: 0 };
+    const toRecipient: Way = {
+      from: hostOf(this.#donor.member, member),
+      to: member.index,
+      last: 0,
+    };
     system.network.send(
       toRecipient,
       () => {
@@ -166,8 +182,9 @@ class SimulatedCopy implements Copy {
   #retry(): void {
     if (this.#isOver) return;
     const { system, process, member } = this.#recipient;
-    const { mysqld, index } = this.#donor.member;
-    if (mysqld === undefined || mysqld.stopping || system.network.isCut(member.index, index))
+    const { mysqld } = this.#donor.member;
+    const host = hostOf(this.#donor.member, member);
+    if (mysqld === undefined || mysqld.stopping || system.network.isCut(member.index, host))
       system.timeline.after(RETRY_MS, () => this.#retry(), process);
     else this.#done(this.#fail('has lost its donor'));
   }

@@ -6,6 +6,7 @@ import type { Row, Transaction } from './transaction.ts';
 export interface Source {
   readonly host: string;
   readonly port: number;
+  readonly user?: string | undefined;
   readonly autoPosition: boolean;
   /** Set if the channel names this port of the member's sync proxy, which leads to `host`. */
   readonly proxy?: Endpoint | undefined;

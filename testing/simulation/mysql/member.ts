@@ -7,7 +7,7 @@ import { SimulatedMysqld } from './mysqld.ts';
 import { loseVolatileTail, rotateRelayLog } from './relay-log.ts';
 import { Rewind } from './rewind.ts';
 import { SimulatedProxy } from './sync-proxy.ts';
-import { type Transaction, copies, shortUuid, uuidOf } from './transaction.ts';
+import { type Transaction, countOf, shortUuid, uuidOf } from './transaction.ts';
 
 /**
  * The range of the delay before a closed port refuses a repeated connection attempt. The delay
@@ -70,12 +70,12 @@ export class SimulatedMember implements ModelMember {
     this.system = system;
     this.index = index;
     this.name = `mysql-${index}`;
-    this.disk = emptyDisk(uuidOf(index, 0));
+    this.disk = emptyDisk(uuidOf(system.firstMember + index, 0));
     this.proxy = new SimulatedProxy(this);
   }
 
   get bit(): number {
-    return 1 << this.index;
+    return 1 << (this.system.firstMember + this.index);
   }
 
   get isUp(): boolean {
@@ -205,7 +205,7 @@ export class SimulatedMember implements ModelMember {
     for (const transaction of this.disk.relay) transaction.holders &= ~this.bit;
     this.cloning = this.#isTorn = this.#isFresh = false;
     this.#generation += 1;
-    this.disk = { ...data, uuid: uuidOf(this.index, this.#generation) };
+    this.disk = { ...data, uuid: uuidOf(this.system.firstMember + this.index, this.#generation) };
     for (const transaction of this.disk.content) transaction.holders |= this.bit;
     this.system.checks.replaced(this);
   }
@@ -215,11 +215,14 @@ export class SimulatedMember implements ModelMember {
     this.#isFresh = true;
   }
 
-  purge(): void {
+  purge(before = Infinity): void {
     const { disk, mysqld } = this;
     if (mysqld === undefined) return;
+    const site = this.system.members.reduce((bits, { bit }) => bits | bit, 0);
     const own = disk.log.findIndex(
-      (transaction, index) => index >= disk.purgedUntil && copies(transaction) < 2,
+      (transaction, index) =>
+        index >= disk.purgedUntil &&
+        (countOf(transaction.holders & site) < 2 || transaction.loggedAt >= before),
     );
     const until = Math.min(
       mysqld.hung[0]?.index ?? disk.log.length,

@@ -1,6 +1,7 @@
 import { isSameEndpoint, type Endpoint } from '../../../common/mysql/members.ts';
 import { EPOCH_CHANNEL, FENCED_HOST } from '../../../common/names.ts';
 import type { Mysqld, Handler } from '../model.ts';
+import type { Source } from './disk.ts';
 import { OK, type Done, type Outcome } from './protocol.ts';
 
 /**
@@ -114,20 +115,21 @@ export const changeSource: Handler = (mysqld, session, { sql, values, done }) =>
     const port = sql.includes('SOURCE_PORT')
       ? Number(values[1])
       : (member.disk.source?.port ?? 3306);
-    storeSource(mysqld, { host, port }, auto);
+    const user = sql.includes('SOURCE_USER = ?') ? String(values[2]) : member.disk.source?.user;
+    storeSource(mysqld, { host, port, user }, auto);
     done(OK);
   }
 };
 
 function storeSource(
   { member, system }: Mysqld,
-  endpoint: Endpoint,
+  { user, ...endpoint }: Endpoint & Pick<Source, 'user'>,
   enablesAutoPosition: boolean,
 ): void {
   const route = member.proxy.routes.find(({ proxy }) => isSameEndpoint(proxy, endpoint));
   const { host, port } = route?.source ?? endpoint;
   const autoPosition = enablesAutoPosition || member.disk.source?.autoPosition === true;
-  member.disk.source = { host, port, autoPosition, proxy: route?.proxy };
+  member.disk.source = { host, port, user, autoPosition, proxy: route?.proxy };
   const via = route === undefined ? '' : ', through its sync proxy';
   system.history?.note(member.name, `changes its replication source to ${host}${via}`);
 }

@@ -1,5 +1,5 @@
 import { RECEIVED_SYNC_PERIOD, type Durability } from '../../../common/mysql/durability.ts';
-import type { Way } from '../environment/network.ts';
+import { HOST, type Way } from '../environment/network.ts';
 import { KERNEL, type Entry } from '../environment/timeline.ts';
 import type {
   Applier,
@@ -97,17 +97,23 @@ export class SimulatedReplication implements Replication {
     if (this.receiver === 'off') return;
     const { member, process } = this.#mysqld;
     const host = member.disk.source?.host ?? '';
-    const source = member.system.addresses.findIndex(({ host: name }) => name === host);
-    const target = member.system.members[source];
+    const { addresses, members, link } = member.system;
+    const isToPeer = host === link?.site.peer?.host;
+    const source = isToPeer ? HOST.peer : addresses.findIndex(({ host: name }) => name === host);
+    const target = members[source];
     // A fenced member's source is a placeholder host that does not exist, so its receiver never
     // connects.
-    if (target === undefined) return;
+    if (source < 0) return;
     this.#retry = this.#system.timeline.after(NET_TIMEOUT_MS, () => this.#connect(), process);
     const up: Way = { from: member.index, to: source, last: 0 };
     const down: Way = { from: source, to: member.index, last: 0 };
     const attempt = this.#retry;
     const current = (): boolean =>
       this.receiver === 'connecting' && this.#retry === attempt && attempt.call !== undefined;
+    if (target === undefined) {
+      const connection = { up, down, proxy: undefined, current };
+      return this.#system.network.send(up, () => link?.serve(this.#mysqld, connection), KERNEL);
+    }
     const refuse = (): void => {
       if (current()) this.#refused(attempt);
     };

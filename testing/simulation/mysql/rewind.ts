@@ -88,11 +88,10 @@ export class Rewind {
     member.disk.isKillRequested = false;
   }
 
-  static isNeeded({ disk, rewinds, index }: ModelMember): boolean {
+  static isNeeded({ disk, rewinds }: ModelMember): boolean {
     const last = disk.log.length > Math.max(disk.lastLogFrom, disk.purgedUntil) && disk.log.at(-1);
-    return (
-      rewinds && disk.awaitsRecovery && last !== false && Number(last?.uuid.slice(0, 8)) === index
-    );
+    const isOwn = last !== false && last?.uuid.slice(0, 8) === disk.uuid.slice(0, 8);
+    return rewinds && disk.awaitsRecovery && isOwn;
   }
 
   start(most = LISTED): void {

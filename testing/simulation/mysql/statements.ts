@@ -40,6 +40,7 @@ import {
   WRITERS_STATEMENT,
 } from '../../../operator/mysql/status/writers.ts';
 import { WORKERS_STATEMENT } from '../../../operator/scheduler/statements.ts';
+import { STREAMS_STATEMENT } from '../../../operator/site/statements.ts';
 import type { Mysqld, Handler } from '../model.ts';
 import {
   applierErrors,
@@ -206,6 +207,7 @@ const QUERIES: readonly (readonly [beginning: string, Handler])[] = [
   // The simulation has no gateways, so none is ever reported as busy.
   [BUSY_GATEWAY_STATEMENT, respond(() => ({ busy: 0 }))],
   [REQUESTS_STATEMENT, listRequests],
+  [STREAMS_STATEMENT, respond((mysqld) => ({ streams: mysqld.system.link?.streamsFrom(mysqld) }))],
   ['DO 0', (_, __, { done }) => done(OK)],
   ['DO SLEEP(', sleep],
   ['SET SESSION ', setSession],
@@ -300,6 +302,7 @@ const CHANGES: readonly (readonly [beginning: string, Handler])[] = [
 
 const UNLOCKED: readonly (readonly [beginning: string, Handler])[] = [
   ['INSERT INTO holdfast_operator.epoch', writeEpochRow],
+  ['UPDATE holdfast_operator.epoch', writeEpochRow],
   ['FLUSH OPTIMIZER_COSTS', commitNothing],
   ['WRITE', afterTable(write)],
 ];

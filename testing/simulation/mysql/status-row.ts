@@ -54,6 +54,7 @@ export function statusOf(member: ModelMember): RawStatus {
             state: STATES[replication.receiver],
             host: (disk.source.proxy ?? disk.source).host,
             port: (disk.source.proxy ?? disk.source).port,
+            user: disk.source.user ?? '',
             auto: disk.source.autoPosition ? '1' : '0',
             received: disk.received.text,
             errorNumber: replication.receiverError.number,

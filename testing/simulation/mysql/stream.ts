@@ -8,13 +8,13 @@ const HEARTBEAT_MS = 500;
  * freezes, and in a partition.
  */
 export function lastHeartbeat(
-  { source, replica, proxy, connectedAt }: Stream,
+  { source, replica, proxy, down, connectedAt }: Stream,
   now: number,
 ): number {
   const stops = [
     source.process.pausedAt,
     proxy?.process.pausedAt,
-    replica.system.network.cutSince(source.member.index, replica.member.index),
+    replica.system.network.cutSince(down.from, down.to),
   ];
   const until = Math.min(now, ...stops.filter((at) => at !== undefined));
   return connectedAt + Math.floor(Math.max(0, until - connectedAt) / HEARTBEAT_MS) * HEARTBEAT_MS;

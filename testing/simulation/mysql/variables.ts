@@ -5,6 +5,8 @@ import { ER_LOCK_WAIT_TIMEOUT, ModelError, OK, type Done } from './protocol.ts';
 /** Variables that have no effect in the model, which assumes that they are set correctly. */
 const IGNORED = new Set([
   'clone_valid_donor_list',
+  'clone_ssl_ca',
+  'tls_version',
   'sync_binlog',
   'innodb_flush_log_at_trx_commit',
   'rpl_semi_sync_source_wait_no_replica',

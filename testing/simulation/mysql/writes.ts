@@ -73,14 +73,14 @@ export const write: Handler = (mysqld, session, { values, done }) => {
   });
 };
 
-/** Writes the operator's epoch row. The epoch never decreases. */
+/** Writes the operator's epoch row. The epoch never decreases, and a row that names `values[2]` stays. */
 export const writeEpochRow: Handler = (mysqld, session, { values, done }) => {
   const { system, member } = mysqld;
   const epoch = Number(values[0]);
   if (mysqld.superReadOnly || mysqld.receivesCopy !== undefined) return done(ER_READ_ONLY);
   commitLocked(mysqld, session, { lock: EPOCH_KEY, done }, () => {
     const before = member.disk.row;
-    const isOld = before !== undefined && before.epoch >= epoch;
+    const isOld = before !== undefined && (before.epoch >= epoch || before.member === values[2]);
     const row: Row = isOld
       ? before
       : { epoch, member: String(values[1]), serverUuid: member.disk.uuid };

@@ -19,7 +19,8 @@ export const fault = (
 ): Fault => ({ operator: 0, ...given });
 
 /** By default, a triggered fault hits the member that runs the statement, or the operator that sent it. */
-type Triggered = Pick<Fault, 'at' | 'kind' | 'forMs'> & Partial<Pick<Fault, 'target' | 'operator'>>;
+type Triggered = Pick<Fault, 'at' | 'kind' | 'forMs'> &
+  Partial<Pick<Fault, 'target' | 'operator' | 'site'>>;
 
 const triggered =
   (when: Trigger['when']) =>
