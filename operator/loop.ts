@@ -12,6 +12,7 @@ import { lastPrimary, servingPrimary } from './decide/roles.ts';
 import { Outage } from './history/outage.ts';
 import { WriterWatch } from './observe/writers.ts';
 import { decideAmongSites } from './site/decide.ts';
+import { activePeerOf } from './site/observation.ts';
 
 /** The timeout for polling the replicas again when the primary does not respond, in ms. */
 const REPOLL_TIMEOUT_MS = 50;
@@ -83,6 +84,8 @@ export class ControlLoop {
     const observation = await this.#repollReplicas(this.observe());
     const decision = decideAmongSites(observation, decide);
     this.#record(decision);
+    if (decision.kind === 'standby' && observation.site && activePeerOf(observation.site))
+      this.#context.watch.forgetEpoch();
     if (this.#changes === 0)
       this.outage.observe(observation.members, decision.kind === 'failover', clock.now());
     if (platform.paused()) this.repairs.abort('an administrator paused the operator');
@@ -158,7 +161,9 @@ export class ControlLoop {
     journal.note('PRIMARY_CHANGE_STARTED', `A new primary is needed: ${reason}`);
     try {
       let winner = '';
-      await this.#change('the primary is changing', async (context) => {
+      // Writes still wait after a handover, and the old primary's demotion blocks polls for a second.
+      const unpolled = handOverOf(this.#context, plan) === undefined ? undefined : from;
+      const change = async (context: Context): Promise<void> => {
         winner = await this.#promote(context, plan);
         tally.writeGap(clock.now() - lastResponse);
         // Refresh the new primary's status. The latest result may come from a slow poll that began
@@ -166,7 +171,8 @@ export class ControlLoop {
         // interrupted.
         if (!responding(watch.known()).some(({ name }) => name === winner))
           await watch.refresh([winner]);
-      });
+      };
+      await this.#change('the primary is changing', change, unpolled);
       this.#fulfilled(from, winner);
       if (situation === 'silent' || situation === 'stalled') watch.recordTimeout();
       if (situation === 'switchover') tally.switchover();
@@ -210,7 +216,11 @@ export class ControlLoop {
    * takes no other action until the change finishes, because a half-finished change looks like a
    * new failure.
    */
-  async #change(reason: string, change: (context: Context) => Promise<unknown>): Promise<void> {
+  async #change(
+    reason: string,
+    change: (context: Context) => Promise<unknown>,
+    unpolled?: string,
+  ): Promise<void> {
     this.repairs.abort(reason);
     this.#lastChange.abort(new AbandonedError(reason));
     this.#lastChange = new AbortController();
@@ -223,7 +233,7 @@ export class ControlLoop {
       // Poll only the responding members. Waiting for a frozen member would delay the next failover
       // or switchover.
       const reachable = responding(this.#context.watch.known()).map(({ name }) => name);
-      await this.#context.watch.refresh(reachable);
+      await this.#context.watch.refresh(reachable.filter((name) => name !== unpolled));
     } finally {
       this.#changes -= 1;
     }

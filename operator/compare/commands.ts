@@ -4,6 +4,7 @@ import { COMPARISON_REFUSAL } from '../../common/mysql/switchover.ts';
 import type { Context } from '../act/context.ts';
 import type { ReachableMember } from '../decide/observation.ts';
 import { counted, printable } from '../diagnose/text.ts';
+import { isStandby } from '../site/decide.ts';
 import type { Comparer, FullComparison } from './comparer.ts';
 import { TOO_MANY_TABLES } from './listing.ts';
 import type { Eligibility } from './participants.ts';
@@ -66,6 +67,11 @@ export async function verify(comparing: Comparing, since: number): Promise<Verif
     throw new RequestError(
       'OPERATOR_PAUSED',
       'The operator is paused: run npx holdfast resume first.',
+    );
+  if (isStandby({ members: context.watch.known(), site: context.peer.observation }))
+    throw new RequestError(
+      'SITE_REFUSED',
+      'This site is a standby. Run the command on the writable site.',
     );
   const { primary } = eligibility;
   if (primary !== undefined && (comparer.full?.startedAt ?? 0) < since) {

@@ -27,6 +27,10 @@ const PROGRESS = `SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate,
   FROM performance_schema.clone_progress
     LEFT JOIN performance_schema.clone_status AS status ON status.STATE = 'In Progress'`;
 
+/** CLONE connects with the server's own TLS versions, of which a local member has none. */
+export const TRUST_DONOR_STATEMENT =
+  "SET GLOBAL clone_ssl_ca = ?, GLOBAL tls_version = IF(@@tls_version = '', 'TLSv1.3', @@tls_version)";
+
 /** The state of a CLONE, as its recipient reports it. */
 export interface Progress {
   readonly done: number;
@@ -71,7 +75,7 @@ export async function clone(
   );
   await allowDonor(control, donor);
   if (donor.caFile !== undefined)
-    await control.run('SET GLOBAL clone_ssl_ca = ?', undefined, [donor.caFile]);
+    await control.run(TRUST_DONOR_STATEMENT, undefined, [donor.caFile]);
   await rollBackPrepared(control);
   await dropNamesWithBackticks(control);
   try {

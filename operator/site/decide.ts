@@ -23,7 +23,10 @@ export const siteOf = (row: EpochRow | undefined): string => row?.site ?? FIRST_
 export const isHandover = ({ member }: EpochRow): boolean => member === '';
 
 /** Whether the members that respond leave the writes to the other site. */
-export function isStandby({ members, site }: ClusterObservation): boolean {
+export function isStandby({
+  members,
+  site,
+}: Pick<ClusterObservation, 'members' | 'site'>): boolean {
   const row = highestRow(responding(members));
   return site?.peer !== undefined && (row === undefined || siteOf(row) !== site.id);
 }

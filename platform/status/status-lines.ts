@@ -238,6 +238,8 @@ export function waitsFor({ processes, operator }: StackStatus): string {
   if (operator === null) return 'the operator';
   if (operator.primary !== null) return 'the first write';
   const reason = operator.decision?.reason;
+  const postponed = operator.members.find(({ problem }) => problem)?.problem;
+  if (operator.site?.role === 'standby') return `the standby's data (${postponed ?? reason})`;
   return reason === undefined ? 'a primary' : `a primary (${reason})`;
 }
 

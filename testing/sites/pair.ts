@@ -32,6 +32,16 @@ export async function startEast(
   return { east, west, file, login: await east.loginOf('shop') };
 }
 
+export const placeOf = ({ config }: TestStack): string[] =>
+  set(`local.basePort=${config.basePort}`);
+
+/** Creates `west`, and waits until all its members follow `east`. */
+export async function startWest({ west, file }: Pair): Promise<void> {
+  await west.output('site', 'join', file, ...placeOf(west));
+  await west.start(...SETTINGS);
+  await inRole(west, 'standby');
+}
+
 export const inRole = (stack: TestStack, role: 'active' | 'standby'): Promise<unknown> =>
   stack.until(
     `a healthy ${role} site`,

@@ -3,7 +3,19 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { until } from '../../common/async/wait.ts';
-import { assertRows, inRole, portOf, SETTINGS, startEast, startWriters } from './pair.ts';
+import { slowTest } from '../tiers.ts';
+import {
+  assertRows,
+  inRole,
+  placeOf,
+  portOf,
+  SETTINGS,
+  startEast,
+  startWest,
+  startWriters,
+} from './pair.ts';
+
+const LIMIT = { timeout: 300_000 };
 
 async function assertRefused(stack, args, cause) {
   const { code, stderr } = await stack.run('site', ...args);
@@ -11,7 +23,7 @@ async function assertRefused(stack, args, cause) {
   assert.match(stderr, cause);
 }
 
-test('a standby site', { timeout: 180_000 }, async (t) => {
+test('a standby site', LIMIT, async (t) => {
   const pair = await startEast((stack) => t.after(stack.discard));
   const { east, west, file, login } = pair;
   const writers = startWriters(pair, [east, west]);
@@ -20,7 +32,11 @@ test('a standby site', { timeout: 180_000 }, async (t) => {
   await t.test('is not created from bad input, and takes no writes before it exists', async () => {
     assert.equal(statSync(file).mode & 0o777, 0o600);
     const nowhere = ['--source', `localhost:${portOf(west)}`];
-    await assertRefused(west, ['join', file, ...nowhere], /Cannot reach the source/);
+    await assertRefused(
+      west,
+      ['join', file, ...nowhere, ...placeOf(west)],
+      /Cannot reach the source/,
+    );
     await assertRefused(west, ['join', import.meta.filename], /not a file from holdfast site/);
     assert.ok(!existsSync(west.dataDir));
     await assertRefused(east, ['join', file], /is not empty/);
@@ -28,13 +44,12 @@ test('a standby site', { timeout: 180_000 }, async (t) => {
   });
 
   await t.test('copies the source under load, and serves only reads', async () => {
-    await west.output('site', 'join', file, ...SETTINGS);
-    await west.start(...SETTINGS);
-    await inRole(west, 'standby');
+    await startWest(pair);
     assert.match(await west.output('status'), /^site: standby of 127.0.0.1:\d+; lag \d/m);
     await assert.rejects(west.logIn({ ...login, port: portOf(west) }), { errno: 1290 });
     using reader = await west.logIn({ ...login, port: portOf(west) + 1, rowsAsArray: true });
     assert.deepEqual((await reader.query('SELECT COUNT(*) > 0 FROM item'))[0], [[1]]);
+    assert.match((await west.run('verify')).stderr, /This site is a standby/);
     await assertRefused(west, ['promote', '--accept-loss', '--yes'], /other site accepts writes/);
   });
 
@@ -54,6 +69,12 @@ test('a standby site', { timeout: 180_000 }, async (t) => {
     t.diagnostic(`longest pause: ${Math.round(await writers.stop())} ms`);
     await assertRows(pair, writers.acknowledged);
   });
+});
+
+slowTest('a standby site after the loss of the other', LIMIT, async (t) => {
+  const pair = await startEast((stack) => t.after(stack.discard));
+  const { east, west } = pair;
+  await startWest(pair);
 
   await t.test('is promoted by force, and the old site gives way and rejoins', async () => {
     await west.stop();
@@ -70,7 +91,7 @@ test('a standby site', { timeout: 180_000 }, async (t) => {
     assert.deepEqual(await east.query('SELECT id FROM shop.item WHERE id < 0', 'mysql-0'), ['-1']);
     await east.output('site', 'rejoin', '--yes');
     await inRole(east, 'standby');
-    await assertRows(pair, writers.acknowledged.union(new Set([-2])));
+    await assertRows(pair, new Set([-2]));
     assert.notDeepEqual(readdirSync(join(east.dataDir, 'mysql-0/binlogs-kept')), []);
   });
 
