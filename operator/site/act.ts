@@ -5,7 +5,7 @@ import { demote } from '../act/demote.ts';
 import { finishReseed, type MemberTask } from '../act/repair/reseed.ts';
 import type { StandbyStep } from '../decide/decision.ts';
 import { nextEpoch } from '../decide/epoch.ts';
-import { responding, type MemberStatus } from '../decide/observation.ts';
+import { everything, responding, type MemberStatus } from '../decide/observation.ts';
 import { follows, needsDemotion } from '../decide/roles.ts';
 import { clone, type Donor } from '../mysql/clone.ts';
 import type { MemberControl } from '../mysql/control.ts';
@@ -23,14 +23,20 @@ export async function runStep(
 ): Promise<void> {
   const { member, reason } = step;
   const control = controlOf(context, member);
+  const decidedOn = context.watch.known().find(({ name }) => name === member)?.status;
   await context.followings.get(member);
   await context.locks.of(member).take();
   if (step.action === 'apply') return control.startApplier(await control.status());
+  const before = await control.status();
+  // A promotion that the decision has missed may be in the relay log, which these steps delete.
+  const isStale =
+    before.promise?.epoch !== decidedOn?.promise?.epoch ||
+    !contains(everything({ status: decidedOn }), everything({ status: before }));
+  if (isStale && !before.receiver.isToPeer) return;
   if (step.action === 'point') {
     await control.run('SET GLOBAL offline_mode = ON');
     return changeSource(context, control);
   }
-  const before = await control.status();
   if (needsDemotion(before)) {
     if ((await demote(context, member)) === 'restarted') return;
     // A demotion completes hung commits, of which the decision did not know.

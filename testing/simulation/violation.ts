@@ -2,7 +2,6 @@
 export type Rule =
   | 'at most one primary acknowledges'
   | 'at most one site acknowledges'
-  | 'only a forced promotion makes sites diverge'
   | 'a repeated switch finishes'
   | 'acknowledged writes are replicated'
   | 'acknowledged writes are synced'

@@ -1,8 +1,10 @@
+import { isSameLineage } from '../../../common/mysql/lineage.ts';
+import { quorum } from '../../../common/mysql/members.ts';
 import { FIRST_SITE } from '../../../common/mysql/sites.ts';
 import { USERS } from '../../../common/names.ts';
 import { promoteSite, rejoinSite, switchSites } from '../../../operator/site/commands.ts';
 import { Faults } from '../environment/faults.ts';
-import { HOST } from '../environment/network.ts';
+import { HOST, N } from '../environment/network.ts';
 import { SimulatedOperator } from '../environment/operators.ts';
 import { newSystem, type Tell } from '../environment/simulated-system.ts';
 import { newProcess, Timeline } from '../environment/timeline.ts';
@@ -99,12 +101,14 @@ export class TwoSites {
     return this.#sites[site === this.#sites[0] ? 1 : 0];
   }
 
-  run(): { violation: undefined; refused: false; simulatedMs: number } {
+  run(): { violation: undefined; refused: boolean; simulatedMs: number } {
     // `holdfast site invite` needs a primary.
     this.#until('writes resume', () => isWritable(this.#sites[0]));
     if (this.system.link !== undefined) this.system.link.site = FIRST;
     this.#converge('all members converge');
     this.#injectFaults();
+    if (this.#hasLostQuorum())
+      return { violation: undefined, refused: true, simulatedMs: this.#timeline.now };
     this.#converge('all members converge');
     const source = this.#switching;
     if (source !== undefined) {
@@ -119,6 +123,17 @@ export class TwoSites {
         throw new Violation('a repeated switch finishes', 'the old site still accepts writes');
     }
     return { violation: undefined, refused: false, simulatedMs: this.#timeline.now };
+  }
+
+  /** A disk that is lost during another member's re-seed leaves a site to an administrator. */
+  #hasLostQuorum(): boolean {
+    return this.#sites.some(
+      (site) =>
+        activeOf(site)?.loop?.decided?.kind === 'refuse' &&
+        site.system.members.some(({ lostDiskAt }) => lostDiskAt > 0) &&
+        site.system.members.filter(({ disk }) => isSameLineage(disk.promise?.user ?? '', disk.uuid))
+          .length < quorum(N),
+    );
   }
 
   #injectFaults(): void {
@@ -184,13 +199,12 @@ export class TwoSites {
     activeOf(site)?.command((context, loop) => promoteSite(context, loop, true));
   }
 
+  /** Without a forced promotion, the sites must converge without this command. */
   #rejoin(): void {
+    if (this.#ledger.forced.size === 0) return;
     for (const site of this.#sites) {
       const operator = activeOf(site);
-      const { situation, reason = '' } = operator?.loop?.decided ?? {};
-      if (situation !== 'diverged') continue;
-      if (this.#ledger.forced.size === 0)
-        throw new Violation('only a forced promotion makes sites diverge', reason);
+      if (operator?.loop?.decided?.situation !== 'diverged') continue;
       this.#ledger.rejoined.add(site.system);
       operator?.command((context, loop) => rejoinSite(context, loop, true));
     }
