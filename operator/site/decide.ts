@@ -127,10 +127,14 @@ const having = (
 const isFollowed = (row: EpochRow, members: readonly MemberObservation[]): boolean =>
   having(row, members).some(({ status }) => status.receiver.isToPeer);
 
-/** Whether the other site may have a handover, after which this one must commit nothing more. */
+const isApplyingBacklog = (member: ReachableMember): boolean =>
+  hasOwnBacklog(member) && member.status.applier.running;
+
+/** Whether a handover is final, or may be once it is applied. A failover would write it again. */
 export function hasHandedOver(members: readonly MemberObservation[], id: string): boolean {
   const row = highestRow(responding(members));
-  return row !== undefined && isHandover(row) && siteOf(row) !== id && isFollowed(row, members);
+  if (row === undefined || !isHandover(row) || siteOf(row) === id) return false;
+  return isFinal(row, members) || responding(members).some(isApplyingBacklog);
 }
 
 /** Gives way to a site that an administrator has promoted by force. */
