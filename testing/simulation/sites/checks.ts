@@ -13,6 +13,9 @@ import { isStandbyMember } from './link.ts';
  */
 type Branch = Set<Transaction>;
 
+/** For this long, the operator may still finish a forced promotion whose command has failed. */
+const ROLL_FORWARD_MS = 5000;
+
 export const siteName = ({ firstMember }: SimulatedSystem): string =>
   firstMember === 0 ? 'A' : 'B';
 const nameOf = ({ name, system }: ModelMember): string => `${siteName(system)}/${name}`;
@@ -26,9 +29,9 @@ export class Ledger {
   /** Whether a forced promotion has written its epoch row. */
   hasBranched = false;
   readonly #branches = new Map<Row | undefined, Branch>();
-  /** The branches that have not had a primary yet, and those whose site went back to following. */
+  /** The branches that have not had a primary yet, and when their site went back to following. */
   readonly #unopened = new Map<Branch, SimulatedSystem>();
-  readonly #abandoned = new Set<Branch>();
+  readonly #abandoned = new Map<Branch, number>();
 
   force(system: SimulatedSystem): void {
     this.forced.add(system);
@@ -36,9 +39,9 @@ export class Ledger {
   }
 
   noteAbandoned(): void {
-    for (const [branch, { members }] of this.#unopened)
+    for (const [branch, { members, timeline }] of this.#unopened)
       if (members.filter(({ mysqld }) => mysqld && isStandbyMember(mysqld)).length >= quorum(N))
-        this.#abandoned.add(branch);
+        this.#abandoned.getOrInsert(branch, timeline.now);
   }
 
   branchOf({ disk }: ModelMember): Branch {
@@ -65,7 +68,9 @@ export class Ledger {
   check(member: ModelMember, rivals: readonly ModelMember[]): void {
     const branch = this.branchOf(member);
     this.#unopened.delete(branch);
-    if (this.#abandoned.has(branch))
+    const abandonedAt = this.#abandoned.get(branch) ?? Infinity;
+    this.#abandoned.delete(branch);
+    if (member.system.timeline.now - abandonedAt > ROLL_FORWARD_MS)
       throw new Violation(
         'at most one site acknowledges',
         `${nameOf(member)} resumes a forced promotion after its site has followed the other again`,
