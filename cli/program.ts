@@ -15,6 +15,7 @@ import { dataPath, does, whole } from './options/arguments.ts';
 import { HELP } from './options/help.ts';
 import { invocationOf } from './options/invocation.ts';
 import { selectShard } from './options/shard.ts';
+import { needsPrimary } from './options/target.ts';
 import { addRestoreCommands } from './restore/commands.ts';
 import { addConfigCommands } from './settings/commands.ts';
 import { addSiteCommands } from './site/commands.ts';
@@ -72,6 +73,8 @@ async function prepare(program: Command, command: Command): Promise<void> {
   const { data, namespace } = await selectShard(name, where);
   if (where.shard !== undefined)
     program.setOptionValue('data', data).setOptionValue('namespace', namespace);
+  if (needsPrimary(name) && !invocation.given.has('--check'))
+    await (await import('./site/standby.ts')).refuseOnStandby(name, where);
   // Exit when standard output is closed, except for the commands that must keep running.
   if (!/^(?:start|import|restore .*)$/.test(name)) endWithReader();
 }

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import type { Sources } from '../../common/config/load.ts';
+import { STATE_CONFIG_MAP, STATE_KEYS } from '../../common/deployment/kubernetes.ts';
 import { shardNamespace } from '../../common/deployment/shard-names.ts';
 import { Kube } from '../../common/kubernetes-client/client.ts';
 import type { Where } from '../../common/terminal/command.ts';
@@ -20,6 +21,8 @@ function local(where: Where) {
     stack: async () => (await import('../../platform/local/running-stack.ts')).localStack(data),
     backups: (): Promise<typeof Backups> => import('../../platform/local/backup/commands.ts'),
     exporter: async () => (await import('../../platform/local/backup/export.ts')).exporterAt(where),
+    hasOtherSite: async () =>
+      (await import('../../platform/local/stack/data-directory.ts')).hasOtherSite(data),
     site: async (sources: Sources) =>
       (await import('../../platform/local/site.ts')).localSite(data, sources),
     shards: async () => (await paths()).storedShards(data),
@@ -58,6 +61,9 @@ function kubernetes(where: Where): Platform {
     backups: () => import('../../platform/kubernetes/data/backups.ts'),
     exporter: async () =>
       (await import('../../platform/kubernetes/data/export.ts')).exporterAt(where),
+    hasOtherSite: async () =>
+      (await new Kube(namespace).find('configMaps', STATE_CONFIG_MAP))?.data?.[STATE_KEYS.site] !==
+      undefined,
     site: async () =>
       (await import('../../platform/kubernetes/site.ts')).kubernetesSite(new Kube(namespace)),
     shards: () => installedShards(new Kube(namespace)),

@@ -88,4 +88,8 @@ export const scopeOf = (name: string): Scope | undefined =>
 export const acceptsKubernetes = (name: string): boolean =>
   ['installation', 'kubernetes installation', 'any target'].includes(scopeOf(name) ?? '');
 
+/** Whether the command waits for a primary, which a standby site never has. */
+export const needsPrimary = (name: string): boolean =>
+  /^(?:(?:database|account|restore) .*|migrate (?:check|start)|import|seed)$/.test(name);
+
 export const acceptsShard = (name: string): boolean => FOR_ONE_SHARD.includes(name);

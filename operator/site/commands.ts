@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { RequestError } from '../../common/errors/api-error.ts';
-import { contains, count, subtract } from '../../common/gtid/set.ts';
+import { contains, count, subtract, union } from '../../common/gtid/set.ts';
 import { endpointsText, isSameEndpoint, type Endpoint } from '../../common/mysql/members.ts';
 import { seriesOf } from '../../common/mysql/series.ts';
 import { FIRST_SITE, SITE_USER, type Peer } from '../../common/mysql/sites.ts';
@@ -8,7 +8,7 @@ import type { JsonResponse } from '../../common/system/status-server.ts';
 import { AbandonedError, controlOf, forTask, type Context } from '../act/context.ts';
 import { highestRow } from '../decide/epoch.ts';
 import { planFailover } from '../decide/failover/plan-failover.ts';
-import { responding, type ReachableMember } from '../decide/observation.ts';
+import { responding, type ReachableMember, everything } from '../decide/observation.ts';
 import { servingPrimary } from '../decide/roles.ts';
 import type { ControlLoop } from '../loop.ts';
 import { checkActive, checkWriters } from '../switchover.ts';
@@ -23,6 +23,8 @@ import { createSiteAccount, countStreams, dropSiteAccount, readLastCommit } from
 const SWITCH_MS = 30_000;
 /** A switch waits this long for a lagging standby, and then refuses. */
 const CATCH_UP_MS = 5000;
+/** How long a forced promotion watches connected members for new transactions. */
+const RECEIVING_MS = 500;
 const POLL_MS = 10;
 
 const refusal = (text: string): RequestError => new RequestError('SITE_REFUSED', text);
@@ -42,6 +44,11 @@ function primaryOf(loop: ControlLoop): ReachableMember {
   if (isStandby(observation))
     throw refusal('This site is a standby. Run the command on the site that accepts writes.');
   throw new RequestError('NO_PRIMARY', `There is no primary: ${loop.decided?.reason ?? ''}.`);
+}
+
+function checkNotDiverged({ decided }: ControlLoop): void {
+  if (decided?.situation === 'diverged')
+    throw refusal('This site has diverged from the writable one. Run npx holdfast site rejoin.');
 }
 
 function checkDurability(loop: ControlLoop): void {
@@ -75,7 +82,12 @@ export async function invite(
 /** Changes the other site's address. The members of a standby then reconnect. */
 export async function move(context: Context, address: Endpoint): Promise<JsonResponse> {
   const { id, peer } = pairOf(context);
-  await context.platform.sites?.record({ id, peer: { ...peer, ...address } });
+  const { sites } = context.platform;
+  const moved = { ...peer, ...address };
+  await (sites && context.peer.probe(moved, sites))?.catch(({ message }: Error) => {
+    throw refusal(`The other site is not at that address: ${message}. Nothing was changed.`);
+  });
+  await sites?.record({ id, peer: moved });
   context.peer.forget();
   return { text: `This site now reaches the other at ${endpointsText([address])}.` };
 }
@@ -139,7 +151,14 @@ export async function switchSites(context: Context, loop: ControlLoop): Promise<
   const { clock } = context;
   const address = endpointsText([pairOf(context).peer]);
   const deadline = clock.now() + SWITCH_MS;
-  if (!isStandby(loop.observe())) await handOver(context, loop, deadline);
+  const since = new Date().toISOString();
+  checkNotDiverged(loop);
+  const wasStandby = isStandby(loop.observe());
+  if (wasStandby && activePeerOf(pairOf(context)) !== undefined)
+    return {
+      text: `This site is already the standby of ${address}, so nothing was changed. To move the writes here, run the command there.`,
+    };
+  if (!wasStandby) await handOver(context, loop, deadline);
   for (; clock.now() < deadline; await clock.sleep(POLL_MS)) {
     const observation = loop.observe();
     const epoch = highestRow(observation.members)?.epoch ?? 0;
@@ -155,7 +174,20 @@ export async function switchSites(context: Context, loop: ControlLoop): Promise<
   const state = isStandby(loop.observe())
     ? 'This site has given up the writes, but the other has not taken them yet'
     : 'The switch was interrupted, and this site keeps the writes';
-  throw refusal(`${state}: ${loop.decided?.reason ?? ''}. Run the command again.`);
+  const obstacle = context.journal.events.findLast(
+    ({ at, code }) => at >= since && ['LONG_WRITER', 'PRIMARY_CHANGE_FAILED'].includes(code),
+  );
+  throw refusal(`${state}: ${obstacle?.text ?? loop.decided?.reason}. Run the command again.`);
+}
+
+/** Whether transactions still arrive, which proves that the other site accepts writes. */
+async function isReceiving({ watch, clock }: Context): Promise<boolean> {
+  const before = responding(watch.known()).filter(({ status }) => status.receiver.state === 'on');
+  if (before.length === 0) return false;
+  await clock.sleep(RECEIVING_MS);
+  await watch.refresh(before.map(({ name }) => name));
+  const received = union(...before.map(everything));
+  return responding(watch.known()).some((member) => !contains(received, everything(member)));
 }
 
 /** Describes a forced promotion, or runs it. */
@@ -165,14 +197,14 @@ export async function promoteSite(
   isConfirmed: boolean,
 ): Promise<JsonResponse> {
   const site = pairOf(context);
-  const observation = loop.observe();
-  if (!isStandby(observation)) throw refusal('This site is not a standby.');
-  if (activePeerOf(site) !== undefined)
+  if (!isStandby(loop.observe())) throw refusal('This site is not a standby.');
+  checkNotDiverged(loop);
+  if (activePeerOf(site) !== undefined || (await isReceiving(context)))
     throw refusal(
       'The other site accepts writes. Run npx holdfast site switch there, which loses nothing.',
     );
   const reason = 'an administrator promoted this site by force';
-  const plan = planFailover(observation, 'no-primary', { reason });
+  const plan = planFailover(loop.observe(), 'no-primary', { reason });
   if (plan.kind !== 'failover')
     throw refusal(`This site cannot be promoted yet: ${plan.reason.replace(`${reason}; `, '')}.`);
   if (!isConfirmed) {
@@ -207,7 +239,9 @@ export async function rejoinSite(
   const site = pairOf(context);
   const observation = loop.observe();
   if (!isStandby(observation) || activePeerOf(site) === undefined)
-    throw refusal('Only a standby can rejoin, and only while the other site accepts writes.');
+    throw refusal(
+      'Only a standby can rejoin, and only while it reaches a writable site. See npx holdfast status.',
+    );
   const diverged = responding(observation.members)
     .filter((member) => divergenceOf(member, site).size > 0)
     .map(({ name }) => name);

@@ -183,6 +183,11 @@ function describePeer({ site, row }: Standby): { reason: string; remedy?: string
   const { contact } = site;
   if (contact.kind === 'not polled') return { reason: 'the other site has not been polled yet' };
   if (contact.kind === 'responds' && contact.status.isActive) return undefined;
+  if (contact.kind === 'unreachable' && contact.problem.includes('Access denied'))
+    return {
+      reason: "the other site refuses this site's account, as after holdfast site remove",
+      remedy: 'Export what you need, and delete this site.',
+    };
   const state =
     contact.kind === 'responds' ? 'has no primary' : `is unreachable (${contact.problem})`;
   return {

@@ -20,7 +20,7 @@ import { activePeerOf, type SiteObservation } from './observation.ts';
 
 export const siteOf = (row: EpochRow | undefined): string => row?.site ?? FIRST_SITE;
 
-export const isHandover = ({ member }: EpochRow): boolean => member === '';
+const isHandover = ({ member }: EpochRow): boolean => member === '';
 
 /** Whether the members that respond leave the writes to the other site. */
 export function isStandby({
@@ -41,7 +41,7 @@ export function decideAmongSites(
     return refuseWithoutPeer(members, site?.id ?? FIRST_SITE) ?? decideWithin(observation);
   const stray = strayAmong(members, site);
   if (!isStandby(observation) && stray === undefined)
-    return unlessDeposed(observation, site, decideWithin(observation));
+    return unlessDeposed(observation, site, asTakeover(decideWithin(observation), members));
   const reachable = responding(members);
   if (reachable.length < quorum(members.length))
     return waiting(`only ${reachable.length} of ${members.length} members respond`);
@@ -58,6 +58,13 @@ export function decideAmongSites(
     return planStandby(observation, site, row);
   const reason = 'the handover to the other site was interrupted';
   return handingOver(planFailover(observation, 'half-done', { reason }), siteOf(row));
+}
+
+/** The failover that follows a handover completes a planned switch, and reports no failure. */
+function asTakeover(decision: Decision, members: readonly MemberObservation[]): Decision {
+  const row = highestRow(members);
+  if (decision.kind !== 'failover' || row === undefined || !isHandover(row)) return decision;
+  return { ...decision, situation: 'switchover', reason: 'this site has been handed the writes' };
 }
 
 const waiting = (reason: string): Decision => ({ kind: 'wait', situation: 'no-primary', reason });

@@ -15,7 +15,9 @@ const MAX_POSITIONS = 64;
 
 export const PEER_STATEMENT = `SELECT epoch, member, @@global.version AS version,
   server_uuid = @@global.server_uuid AND NOT @@global.read_only AS isPrimary,
-  IS_USED_LOCK('${MEMBER_LOCK}') IS NOT NULL AS hasOperator, ${STORED_MARK} AS mark,
+  IS_USED_LOCK('${MEMBER_LOCK}') IS NOT NULL AS hasOperator, @@global.server_uuid AS responder,
+  NOT EXISTS (SELECT 1 FROM performance_schema.replication_connection_configuration
+    WHERE CHANNEL_NAME = '' AND USER = '${SITE_USER}') AS followsPrimary, ${STORED_MARK} AS mark,
   @@global.gtid_executed AS executed, @@global.gtid_purged AS purged
 FROM ${EPOCH_TABLE}`;
 
@@ -52,6 +54,10 @@ export async function readPeer(
   const { site } = parseWriter(String(row['member']));
   const isActive = Number(row['isPrimary']) === 1;
   if (isActive && site !== peer.id) throw new Error('its address leads to an unknown site');
+  if (members.some(({ status }) => status !== undefined && status.serverUuid === row['responder']))
+    throw new Error("its address leads to this site's own gateway");
+  if (!isActive && Number(row['followsPrimary']) === 1)
+    throw new Error('a replica responds at its address, as on a read port');
   return {
     epoch: Number(row['epoch']),
     isActive,
@@ -104,6 +110,15 @@ export class PeerWatch {
       if (peer !== undefined) await this.#poll(peer, platform.sites);
       await clock.sleep(POLL_MS, signal).catch(() => undefined);
     }
+  }
+
+  /**
+   * Checks that the other site responds at a new address.
+   * @throws Error that says why not
+   */
+  async probe(peer: Peer, { ca }: SiteRecord): Promise<void> {
+    const session = await connectToPeer({ ...this.#options, ca }, peer);
+    await readPeer(session, peer, this.#options.known()).finally(session.end);
   }
 
   /** Call it when the other site's address has changed. */

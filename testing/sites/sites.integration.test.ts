@@ -50,6 +50,11 @@ test('a standby site', LIMIT, async (t) => {
     using reader = await west.logIn({ ...login, port: portOf(west) + 1, rowsAsArray: true });
     assert.deepEqual((await reader.query('SELECT COUNT(*) > 0 FROM item'))[0], [[1]]);
     assert.match((await west.run('verify')).stderr, /This site is a standby/);
+    assert.match((await west.run('database', 'create', 'more')).stderr, /is a standby/);
+    assert.match(await west.output('site', 'switch'), /nothing was changed/);
+    await assertRefused(west, ['address', `localhost:${portOf(west)}`], /own gateway/);
+    const again = ['join', file, '--data', `${west.dataDir}-2`, ...placeOf(west)];
+    await assertRefused(west, again, /already has a standby/);
     await assertRefused(west, ['promote', '--accept-loss', '--yes'], /other site accepts writes/);
   });
 

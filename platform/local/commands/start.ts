@@ -78,7 +78,7 @@ export async function start({
     stack = await bringUp({ dataDir, config, progress: display.progress, signal });
     await untilReady(stack, display, signal);
     closeDashboard = await stack.openPage(dashboard, links);
-    for (const line of addressLines(config.settings)) display.say(line);
+    for (const line of addressLines(config.settings, hasOtherSite(dataDir))) display.say(line);
     display.say(`Dashboard: ${dashboardLink(dataDir)}`);
     for (const line of stack.warnings) display.say(line);
     await display.watch(stack, signal);
@@ -95,7 +95,7 @@ export async function start({
   return EXIT.ok;
 }
 
-function addressLines(settings: Settings): readonly string[] {
+function addressLines(settings: Settings, isPaired: boolean): readonly string[] {
   const { databaseOnly, edge } = settings;
   const gateway = gatewayAddress(settings);
   const hasHttps = !databaseOnly && edge.tls.certificate !== '';
@@ -106,7 +106,9 @@ function addressLines(settings: Settings): readonly string[] {
     settings.readers.replicas > 0 &&
       `Readers: ${LOOPBACK}:${portsFrom(settings.local.basePort).readers}`,
     databaseOnly && !gateway && 'MySQL has no stable address, because gateway.replicas is 0.',
-    databaseOnly && 'Create a database and its account: npx holdfast database create NAME',
+    databaseOnly &&
+      !isPaired &&
+      'Create a database and its account: npx holdfast database create NAME',
   ].filter((line) => typeof line === 'string');
 }
 

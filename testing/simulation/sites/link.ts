@@ -151,6 +151,7 @@ const peerRow = ({ member: { disk, version }, readOnly, lockHolder }: Mysqld): R
   ...disk.row,
   version,
   isPrimary: Number(disk.row?.serverUuid === disk.uuid && !readOnly),
+  responder: disk.uuid,
   hasOperator: Number(lockHolder !== undefined),
   mark: disk.promise?.mark ?? null,
   executed: disk.executed.text,
