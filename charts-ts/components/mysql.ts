@@ -68,6 +68,7 @@ import {
   READINESS_VARIABLES,
   READINESS_VOLUME,
 } from './mysql-readiness.ts';
+import { SITE_VARIABLE } from './site.ts';
 import { SYNC_PROXY_VOLUME, syncProxyAlias, syncProxyContainer } from './sync-proxy.ts';
 
 const DEFAULT_ZONE_VARIABLE = 'MYSQL_DEFAULT_ZONE_SQL';
@@ -200,6 +201,7 @@ const environmentOf = ({ namespace, cluster }: Settings): V1EnvVar[] => [
   podVariable('POD_NAME', 'metadata.name'),
   podVariable('POD_UID', 'metadata.uid'),
   podVariable('POD_IP', 'status.podIP'),
+  SITE_VARIABLE,
   variable('MEMBERS', podNames('mysql').join(' ')),
   variable('MEMBERS_DOMAIN', serviceHost(WORKLOADS.mysql, namespace, cluster.domain)),
   variable('MYSQL_ADMIN_PORT', PORTS.mysqlAdmin),

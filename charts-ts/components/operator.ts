@@ -15,7 +15,6 @@ import {
   STATE_CONFIG_MAP,
   VIRTUAL_IP_CONFIG_MAP,
   WORKLOADS,
-  STATE_KEYS,
 } from '../../common/deployment/kubernetes.ts';
 import { commandLineOf, commandOf } from '../../common/deployment/programs.ts';
 import { EXPANDABLE_CLAIMS } from '../../common/deployment/volumes.ts';
@@ -48,6 +47,7 @@ import {
 } from '../pods.ts';
 import { rule } from '../rbac.ts';
 import { procedureContainers } from './gateway.ts';
+import { SITE_VARIABLE } from './site.ts';
 import { syncProxiesVariable } from './sync-proxy.ts';
 import { WATCHED_MOUNT, watchedCertificates } from './watched-certificates.ts';
 
@@ -85,11 +85,6 @@ export const OPERATOR_RULES: V1PolicyRule[] = [
   rule('apps', 'statefulsets/scale', ['patch'], [WORKLOADS.redis, WORKLOADS.sentinel]),
 ];
 
-const SITE_VARIABLE: V1EnvVar = {
-  name: 'SITE',
-  valueFrom: { configMapKeyRef: { name: STATE_CONFIG_MAP, key: STATE_KEYS.site, optional: true } },
-};
-
 const environmentOf = (settings: Settings): V1EnvVar[] => [
   variable('PLATFORM', 'kubernetes'),
   LOOKUP_THREADS,
@@ -114,7 +109,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
     ? [caVariable('mysql', settings, 'optional')]
     : [caVariable('mysql', settings), variable('CERTIFICATES_BY', 'others')]),
   admissionVariable('optional'),
-  ...(settings.site.peerPort === 0 ? [] : [SITE_VARIABLE]),
+  SITE_VARIABLE,
 ];
 
 const containerOf = (settings: Settings, variables: readonly V1EnvVar[]): V1Container => ({

@@ -164,9 +164,14 @@ ask() {
     ASK=$1.$MEMBERS_DOMAIN timeout 5 sh -c '. /etc/holdfast/mysql-client.sh; run_client'
 }
 
+# The members of two sites have different server IDs: see common/mysql/sites.ts.
+site=$(printf '%s' "${SITE-}" | sed -n 's/^{"id":"\([0-9a-f]*\)".*/\1/p')
+server_id=$((${POD_NAME##*-} + 1))
+[ -z "$site" ] || server_id=$((server_id + 0x$site / 2 + 8192))
+
 # Replaces the shell that calls it.
 exec_mysqld() {
-  exec mysqld --defaults-file="$settings/my.cnf" --server-id=$((${POD_NAME##*-} + 1)) \
+  exec mysqld --defaults-file="$settings/my.cnf" --server-id="$server_id" \
     --report-host="$POD_NAME.$MEMBERS_DOMAIN" --admin-address="$POD_IP" \
     --lower-case-table-names="$name_case" "$@"
 }

@@ -1,16 +1,22 @@
 import { Problem } from '../../common/errors/problem.ts';
 import type { Where } from '../../common/terminal/command.ts';
+import type { OperatorView } from '../../operator/view.ts';
+import { NOT_WITH_TWO_SITES } from '../../platform/maintenance/health.ts';
 import { platformAt, stackAt } from '../operations/running-stack.ts';
 
-async function isStandby(where: Where): Promise<boolean> {
-  if (!(await platformAt(where).hasOtherSite())) return false;
-  const { operator } = await (await stackAt(where)).status();
-  return operator?.site?.role === 'standby';
+/** @returns null if there is another site, but the operator does not respond */
+async function operatorOfPair(where: Where): Promise<OperatorView | null | undefined> {
+  if (!(await platformAt(where).hasOtherSite())) return undefined;
+  return (await (await stackAt(where)).status()).operator;
 }
 
-/** @throws Problem on a standby site. The command itself reports an installation that is not there */
+/** @throws Problem if two sites rule the command out here. The command itself reports an installation that is not there */
 export async function refuseOnStandby(command: string, where: Where): Promise<void> {
-  if (await isStandby(where).catch(() => false))
+  const operator = await operatorOfPair(where).catch(() => undefined);
+  // The other site would keep the old password, and set it again after a switch.
+  if (command.endsWith(' rotate') && (operator === null || operator?.site !== undefined))
+    throw new Problem(NOT_WITH_TWO_SITES, { code: 'OPERATION_REFUSED' });
+  if (operator?.site?.role === 'standby')
     throw new Problem(`This site is a standby. Run holdfast ${command} on the writable site.`, {
       code: 'NO_PRIMARY',
     });

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { OPERATOR_DATABASE } from '../names.ts';
 import type { Endpoint } from './members.ts';
 
 /*
@@ -8,6 +9,9 @@ import type { Endpoint } from './members.ts';
 
 /** The account with which a site clones, follows and polls the other site, through its gateway. */
 export const SITE_USER = 'holdfast_site';
+
+/** An empty table that exists while there are two sites, so that the gateways know it. */
+export const TWO_SITES_TABLE = `${OPERATOR_DATABASE}.two_sites`;
 
 /** The ID of a site that was not created as a standby. */
 export const FIRST_SITE = '';
@@ -41,3 +45,10 @@ export interface Site {
 /** Both sites have the same passwords, so each can derive this one. MySQL allows 32 characters. */
 export const sitePassword = (replicationPassword: string): string =>
   hash('sha256', `holdfast site:${replicationPassword}`, 'base64url').slice(0, 32);
+
+/**
+ * Added to the `server_id` of a site's members. With equal IDs, a member would take the other site's
+ * scheduled events for its own. charts-ts/scripts/mysql.sh has the same formula.
+ */
+export const serverIdBase = (site: string): number =>
+  site === FIRST_SITE ? 0 : Math.floor(Number.parseInt(site, 16) / 2) + 8192;

@@ -31,6 +31,8 @@ export interface PurgeInput {
   readonly oldest: readonly ClosedLog[];
   /** The transactions in the backup archive; undefined if backups are off. */
   readonly archived: GtidSet | undefined;
+  /** On a standby site, the transactions of the writable site's primary. */
+  readonly source?: GtidSet | undefined;
 }
 
 export type PurgePlan =
@@ -85,8 +87,9 @@ export function hasOtherCopies(
   members: readonly MemberObservation[],
   owner: string,
   gtids: GtidSet,
+  source?: GtidSet,
 ): boolean {
-  const primary = lastPrimary(members)?.status;
+  const primary = source ? { executed: source } : lastPrimary(members)?.status;
   const copies = responding(members).filter(
     ({ status }) =>
       !status.isGivenUp && status.gap === undefined && contains(status.executed, gtids),
@@ -106,7 +109,7 @@ const lacking = (members: readonly MemberObservation[], gtids: GtidSet): readonl
 
 /** Chooses the fewest files that restore the margin, or the share of it that overrules their users. */
 export function planPurge(input: PurgeInput): PurgePlan {
-  const { members, member, space, logBytes, oldest, archived } = input;
+  const { members, member, space, logBytes, oldest, archived, source } = input;
   const isArchived = (gtids: GtidSet): boolean =>
     archived === undefined || contains(archived, gtids);
   const shareFor = ({ through }: ClosedLog, leftBytes: number): number => {
@@ -119,7 +122,7 @@ export function planPurge(input: PurgeInput): PurgePlan {
   for (const log of oldest) {
     const leftBytes = logBytes - freed;
     if (space.free + freed >= shareFor(log, leftBytes) * marginOf(space.size, leftBytes)) break;
-    if (!hasOtherCopies(members, member, log.through)) break;
+    if (!hasOtherCopies(members, member, log.through, source)) break;
     logs.push(log);
     freed += log.bytes;
   }
@@ -137,7 +140,7 @@ export function planPurge(input: PurgeInput): PurgePlan {
   if (
     first === undefined ||
     !isUrgent(space, logBytes) ||
-    hasOtherCopies(members, member, first.through)
+    hasOtherCopies(members, member, first.through, source)
   )
     return { kind: 'keep' };
   return {

@@ -7,6 +7,7 @@ import type { StandbyStep } from '../decide/decision.ts';
 import { nextEpoch } from '../decide/epoch.ts';
 import { everything, responding, type MemberStatus } from '../decide/observation.ts';
 import { follows, needsDemotion } from '../decide/roles.ts';
+import { killBusyApplier } from '../mysql/applier.ts';
 import { clone, type Donor } from '../mysql/clone.ts';
 import type { MemberControl } from '../mysql/control.ts';
 import { isDispensable } from './decide-standby.ts';
@@ -75,6 +76,7 @@ function gatewayOf({ platform }: Context, control: MemberControl): Required<Dono
  */
 async function changeSource(context: Context, control: MemberControl): Promise<void> {
   const { host, port, login, caFile } = gatewayOf(context, control);
+  await killBusyApplier(control, context.clock);
   await control.stopReplica();
   await control.replicate(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?,
@@ -141,6 +143,7 @@ async function seed(context: Context, donor: string | undefined, task: MemberTas
   const control = controlOf(context, member);
   const { wroteSinceStart, executed, serverUuid, isGivenUp, row } = await control.status();
   if (!isGivenUp && row !== undefined) return;
+  await killBusyApplier(control, clock);
   if (wroteSinceStart && executed.size > 0) {
     const text = `${member} is restarted before its re-seed, to preserve its last binary log`;
     journal.note('RESEED_RESTART', text);

@@ -2,21 +2,24 @@ import { randomBytes } from 'node:crypto';
 import { RequestError } from '../../common/errors/api-error.ts';
 import { contains, count, subtract, union } from '../../common/gtid/set.ts';
 import { endpointsText, isSameEndpoint, type Endpoint } from '../../common/mysql/members.ts';
+import { REPLAY_VARIABLES } from '../../common/mysql/replay-variables.ts';
 import { seriesOf } from '../../common/mysql/series.ts';
 import { FIRST_SITE, SITE_USER, type Peer } from '../../common/mysql/sites.ts';
 import type { JsonResponse } from '../../common/system/status-server.ts';
 import { AbandonedError, controlOf, forTask, type Context } from '../act/context.ts';
+import { checkNotHeld } from '../data-commands.ts';
 import { highestRow } from '../decide/epoch.ts';
 import { planFailover } from '../decide/failover/plan-failover.ts';
 import { responding, type ReachableMember, everything } from '../decide/observation.ts';
 import { servingPrimary } from '../decide/roles.ts';
+import { counted } from '../diagnose/text.ts';
 import type { ControlLoop } from '../loop.ts';
 import { checkActive, checkWriters } from '../switchover.ts';
 import { giveUp } from './act.ts';
 import { divergenceOf, PROMOTE } from './decide-standby.ts';
 import { isStandby } from './decide.ts';
 import { activePeerOf, peerStatusOf, type SiteObservation } from './observation.ts';
-import { createSiteAccount, countStreams, dropSiteAccount, readLastCommit } from './statements.ts';
+import { createSiteAccount, readSource, dropSiteAccount, readLastCommit } from './statements.ts';
 
 /* The commands `holdfast site …`. */
 
@@ -117,12 +120,15 @@ async function whyNotHandOver(
   if (seriesOf(peer.version) !== seriesOf(version)) return `it runs MySQL ${peer.version}`;
   if (!contains(executed, peer.executed) || peer.generation !== mark.generation)
     return 'its data differs: see its status';
-  const streams = await countStreams(control);
+  const { streams, variables } = await readSource(control);
+  const differing = REPLAY_VARIABLES.filter((name) => variables[name] !== peer.variables[name]);
+  if (differing.length > 0)
+    return `it has another ${differing.join(', ')}, so it may have computed other rows`;
   if (streams < context.quorum) return `only ${streams} of its members replicate`;
   if (streams > context.controls.size) return 'more than one site replicates with its account';
   if (peer.epoch === row?.epoch && (context.peer.lagSeconds(peer.executed) ?? 1) < 1)
     return undefined;
-  return `it lacks ${count(subtract(executed, peer.executed))} transactions`;
+  return `it lacks ${counted(count(subtract(executed, peer.executed)), 'transaction')}`;
 }
 
 async function handOver(context: Context, loop: ControlLoop, deadline: number): Promise<void> {
@@ -130,6 +136,7 @@ async function handOver(context: Context, loop: ControlLoop, deadline: number): 
   const { peer } = pairOf(context);
   checkDurability(loop);
   for (const until = clock.now() + CATCH_UP_MS; ; await clock.sleep(10 * POLL_MS)) {
+    checkNotHeld(loop, undefined);
     const obstacle = await whyNotHandOver(context, primaryOf(loop));
     if (obstacle === undefined) break;
     if (clock.now() > until)
@@ -140,6 +147,7 @@ async function handOver(context: Context, loop: ControlLoop, deadline: number): 
     while (loop.isSwitchoverPending && clock.now() < deadline) {
       await clock.sleep(POLL_MS);
       checkWriters(loop);
+      if (!loop.isChanging) checkNotHeld(loop, undefined);
     }
   } finally {
     withdraw();

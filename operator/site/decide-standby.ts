@@ -19,6 +19,7 @@ import {
 import { counts } from '../decide/quorum.ts';
 import { isHeld } from '../decide/repair/unlogged.ts';
 import { follows, needsDemotion } from '../decide/roles.ts';
+import { counted } from '../diagnose/text.ts';
 import { activePeerOf, peerStatusOf, type SiteObservation } from './observation.ts';
 
 /* What each member of a standby site needs in order to follow the other site. */
@@ -68,7 +69,9 @@ export function isDispensable(
   const others = responding(members).filter(
     (one) => one.name !== name && counts(one) && divergenceOf(one, site).size === 0,
   );
-  return !isHeld(status) && others.length >= quorum(members.length);
+  // A clone copies its donor's mark, and the donor still has that data.
+  const isOnlyCopy = isHeld(status) && status.mark.origin === status.serverUuid;
+  return !isOnlyCopy && others.length >= quorum(members.length);
 }
 
 /** Seeds one member at a time, so that all but the first are cloned within the site. */
@@ -217,7 +220,7 @@ export function planStandby(
     return {
       kind: 'standby',
       situation: 'diverged',
-      reason: `this site has ${count(diverged)} transactions that the writable site lacks: ${abbreviateGtidSet(diverged)}`,
+      reason: `this site has ${counted(count(diverged), 'transaction')} that the writable site lacks: ${abbreviateGtidSet(diverged)}`,
       remedy: 'To save their binary logs and copy the other site, run npx holdfast site rejoin.',
       steps,
     };

@@ -10,6 +10,8 @@ export interface PeerStatus {
   readonly version: string;
   /** See `UnloggedMark.generation`. */
   readonly generation: string;
+  /** Its values of `REPLAY_VARIABLES`. */
+  readonly variables: Readonly<Record<string, unknown>>;
   readonly executed: GtidSet;
   readonly purged: GtidSet;
   /**

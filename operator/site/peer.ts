@@ -6,6 +6,7 @@ import { everything, responding, type MemberObservation } from '../decide/observ
 import type { AdminSession, OpenSession } from '../mysql/session.ts';
 import type { Clock, Platform, SiteRecord } from '../ports.ts';
 import type { PeerContact, PeerStatus, SiteObservation } from './observation.ts';
+import { VARIABLES, variablesIn } from './statements.ts';
 
 const POLL_MS = 500;
 /** The first failover after the operator's start waits for at most two of these. */
@@ -18,7 +19,7 @@ export const PEER_STATEMENT = `SELECT epoch, member, @@global.version AS version
   IS_USED_LOCK('${MEMBER_LOCK}') IS NOT NULL AS hasOperator, @@global.server_uuid AS responder,
   NOT EXISTS (SELECT 1 FROM performance_schema.replication_connection_configuration
     WHERE CHANNEL_NAME = '' AND USER = '${SITE_USER}') AS followsPrimary, ${STORED_MARK} AS mark,
-  @@global.gtid_executed AS executed, @@global.gtid_purged AS purged
+  ${VARIABLES}, @@global.gtid_executed AS executed, @@global.gtid_purged AS purged
 FROM ${EPOCH_TABLE}`;
 
 export interface PeerAccess {
@@ -64,6 +65,7 @@ export async function readPeer(
     hasOperator: Number(row['hasOperator']) === 1,
     version: String(row['version']).replace(/-.*/, ''),
     generation: readMark((row['mark'] as string | null) ?? '', '').generation,
+    variables: variablesIn(row),
     executed,
     purged: parseGtidSet(String(row['purged'])),
     extra: new Map(

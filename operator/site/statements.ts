@@ -1,6 +1,9 @@
-import { SITE_USER, sitePassword } from '../../common/mysql/sites.ts';
+import { REPLAY_VARIABLES } from '../../common/mysql/replay-variables.ts';
+import { SITE_USER, sitePassword, TWO_SITES_TABLE } from '../../common/mysql/sites.ts';
 import { EPOCH_TABLE } from '../../common/names.ts';
 import type { MemberControl } from '../mysql/control.ts';
+import { jsonObject } from '../mysql/json-object.ts';
+import type { Row } from '../mysql/session.ts';
 
 const STATEMENT_MS = 10_000;
 const ACCOUNT = `${SITE_USER}@'%'`;
@@ -9,6 +12,10 @@ const ACCOUNT = `${SITE_USER}@'%'`;
 export const createSiteAccount = (primary: MemberControl): Promise<void> =>
   primary.inOwnSession(async (session) => {
     const password = [sitePassword(primary.replicationPassword)];
+    await session.query(
+      `CREATE TABLE IF NOT EXISTS ${TWO_SITES_TABLE} (id INT PRIMARY KEY)`,
+      STATEMENT_MS,
+    );
     await session.query(`CREATE USER IF NOT EXISTS ${ACCOUNT} ACCOUNT LOCK`, STATEMENT_MS);
     for (const grant of [
       'REPLICATION SLAVE, REPLICATION CLIENT, BACKUP_ADMIN ON *.*',
@@ -28,13 +35,25 @@ export const dropSiteAccount = (primary: MemberControl): Promise<void> =>
     await session.query(`DROP USER IF EXISTS ${ACCOUNT}`, STATEMENT_MS);
     for (const { id } of await session.query(`SELECT ID AS id ${SESSIONS}`, STATEMENT_MS))
       await session.query(`KILL ${Number(id)}`, STATEMENT_MS).catch(() => undefined);
+    await session.query(`DROP TABLE IF EXISTS ${TWO_SITES_TABLE}`, STATEMENT_MS);
   });
 
-export const STREAMS_STATEMENT = `SELECT COUNT(*) AS streams ${SESSIONS} AND COMMAND LIKE 'Binlog Dump%'`;
+/** The variables in which the sites must agree, as one column. */
+export const VARIABLES = `${jsonObject(
+  Object.fromEntries(REPLAY_VARIABLES.map((name) => [name, `@@global.${name}`])),
+)} AS variables`;
 
-/** How many members of the other site replicate from this primary. */
-export const countStreams = async (primary: MemberControl): Promise<number> =>
-  Number((await primary.run(STREAMS_STATEMENT))[0]?.['streams']);
+export const variablesIn = (row: Row = {}): Row => (row['variables'] as Row | undefined) ?? {};
+
+export const STREAMS_STATEMENT = `SELECT COUNT(*) AS streams, ${VARIABLES} ${SESSIONS} AND COMMAND LIKE 'Binlog Dump%'`;
+
+/** How many members of the other site replicate from this primary, and its variables. */
+export async function readSource(
+  primary: MemberControl,
+): Promise<{ readonly streams: number; readonly variables: Row }> {
+  const [row] = await primary.run(STREAMS_STATEMENT);
+  return { streams: Number(row?.['streams']), variables: variablesIn(row) };
+}
 
 export const LAST_COMMIT_STATEMENT = `SELECT MAX(at) AS at FROM (
   SELECT LAST_QUEUED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP AS at

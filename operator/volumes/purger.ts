@@ -13,6 +13,7 @@ import {
   type BinaryLog,
 } from '../mysql/binary-logs.ts';
 import { errnoOf, type AdminSession } from '../mysql/session.ts';
+import { activePeerOf } from '../site/observation.ts';
 import { formatBytes } from './report.ts';
 
 /** A purge rewrites the index. Without room for that, it would block all access to the logs. */
@@ -73,6 +74,7 @@ export class Purger {
     if (measured.free < PURGE_NEEDS_BYTES) return undefined;
     const oldest = await readOldest(session, logs, missing);
     const archived = await this.#archived(session);
+    const site = this.#context.peer.observation;
     const plan = planPurge({
       members: watch.known(),
       member: this.#member,
@@ -80,6 +82,7 @@ export class Purger {
       logBytes,
       oldest,
       archived,
+      source: site && activePeerOf(site)?.executed,
     });
     if (plan.kind !== 'purge') return plan.kind === 'blocked' ? plan.reason : undefined;
     if (!this.#context.locks.leads) return undefined;

@@ -71,7 +71,9 @@ export function whyNotWarm(operator: OperatorView | null, except?: string): stri
 
 /** Why an operation that one site cannot run alone is refused; undefined without another site. */
 export const whyNotWithOtherSite = (operator: OperatorView | null): string | undefined =>
-  operator?.site &&
+  operator?.site && NOT_WITH_TWO_SITES;
+
+export const NOT_WITH_TWO_SITES =
   'This is not supported while there are two sites. Run npx holdfast site remove on the writable site, and create the standby again afterward.';
 
 /** Names the first process that is not running; undefined if all are running. */

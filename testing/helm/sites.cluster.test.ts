@@ -46,6 +46,7 @@ slowTest(
     await west.deploy('install', VALUES);
     assert.equal((await west.waitFor('Ready')).reason, 'Standby');
     await east.holdfast('site', 'address', await addressOf(west));
+    assert.notEqual((await asRoot(west, 'mysql-0', 'SELECT @@server_id')).trim(), '1');
     const passwordOn = async (site) => (await site.get('secrets', 'database-shop')).data.password;
     assert.equal(await passwordOn(west), await passwordOn(east));
 

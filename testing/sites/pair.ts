@@ -49,11 +49,15 @@ export const inRole = (stack: TestStack, role: 'active' | 'standby'): Promise<un
   );
 
 /** Waits until all six members have exactly these IDs among their rows. */
-export async function assertRows({ east, west }: Pair, ids: ReadonlySet<number>): Promise<void> {
+export async function assertRows(
+  { east, west }: Pair,
+  ids: ReadonlySet<number>,
+  timeoutMs = 60_000,
+): Promise<void> {
   const all = new Set<string>();
   for (const stack of [east, west])
     for (const member of ['mysql-0', 'mysql-1', 'mysql-2']) {
-      const rows = await until({ what: `the rows on ${member}`, timeoutMs: 60_000 }, async () => {
+      const rows = await until({ what: `the rows on ${member}`, timeoutMs }, async () => {
         const found = new Set((await stack.query('SELECT id FROM shop.item', member)).map(Number));
         return ids.isSubsetOf(found) ? found : null;
       });

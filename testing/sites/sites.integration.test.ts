@@ -3,6 +3,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { until } from '../../common/async/wait.ts';
+import { DEADLOCK_APPLIERS } from '../fixtures/xa.ts';
 import { slowTest } from '../tiers.ts';
 import {
   assertRows,
@@ -15,7 +16,7 @@ import {
   startWriters,
 } from './pair.ts';
 
-const LIMIT = { timeout: 300_000 };
+const LIMIT = { timeout: 400_000 };
 
 async function assertRefused(stack, args, cause) {
   const { code, stderr } = await stack.run('site', ...args);
@@ -55,6 +56,12 @@ test('a standby site', LIMIT, async (t) => {
     await assertRefused(west, ['address', `localhost:${portOf(west)}`], /own gateway/);
     const again = ['join', file, '--data', `${west.dataDir}-2`, ...placeOf(west)];
     await assertRefused(west, again, /already has a standby/);
+    assert.match((await east.run('database', 'rotate', 'shop')).stderr, /there are two sites/);
+    assert.notDeepEqual(await west.query('SELECT @@server_id', 'mysql-0'), ['1']);
+    using writer = await east.logIn(login);
+    await writer.query('CREATE TABLE keyless AS SELECT 1 AS n UNION SELECT 2');
+    const numbering = 'ALTER TABLE keyless ADD id INT AUTO_INCREMENT PRIMARY KEY';
+    await assert.rejects(writer.query(numbering), { errno: 1235 });
     await assertRefused(west, ['promote', '--accept-loss', '--yes'], /other site accepts writes/);
   });
 
@@ -80,6 +87,16 @@ slowTest('a standby site after the loss of the other', LIMIT, async (t) => {
   const pair = await startEast((stack) => t.after(stack.discard));
   const { east, west } = pair;
   await startWest(pair);
+
+  await t.test('re-seeds members whose appliers are deadlocked by XA', async () => {
+    using root = await east.connect();
+    for (const sql of ['USE shop', ...DEADLOCK_APPLIERS, "XA COMMIT 'shelf'"])
+      await root.query(sql);
+    await root.query('INSERT INTO shop.item VALUES (5)');
+    await east.healthy();
+    await assertRows(pair, new Set([5]), 180_000);
+    await inRole(west, 'standby');
+  });
 
   await t.test('is promoted by force, and the old site gives way and rejoins', async () => {
     await west.stop();

@@ -5,6 +5,7 @@ import { summaryOf, type Transaction, holds } from '../../../common/binlog/reade
 import { Problem } from '../../../common/errors/problem.ts';
 import { contains, parseGtidSet, parseUnion } from '../../../common/gtid/set.ts';
 import { promiserOf } from '../../../common/mysql/promiser.ts';
+import { TWO_SITES_TABLE } from '../../../common/mysql/sites.ts';
 import { EPOCH_CHANNEL, EPOCH_TABLE, lastCopyHost, USERS } from '../../../common/names.ts';
 import type { Passwords } from '../../../common/servers/mysql/accounts.ts';
 import type { MemberDirectory } from '../../../common/servers/mysql/files.ts';
@@ -380,7 +381,8 @@ async function introduce(
     await query("ALTER USER ?@'%' IDENTIFIED BY ?", [user, passwords[account]]);
   }
   await query("ALTER USER 'root'@'localhost' IDENTIFIED BY ?", [passwords.root]);
-  // A backup of a standby site has the other site as its source.
+  // A restored installation is a site of its own.
+  await query(`DROP TABLE IF EXISTS ${TWO_SITES_TABLE}`);
   await query("RESET REPLICA ALL FOR CHANNEL ''");
   const epoch = archived.catalog.epoch + EPOCHS_LEFT_OUT;
   await query(EPOCH_ROW, [epoch, member.name]);

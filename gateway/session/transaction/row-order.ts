@@ -1,10 +1,13 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../../../common/mysql-client/connections/connections.ts';
+import type { Topology } from '../../../common/mysql-client/topology/topology.ts';
+import { TWO_SITES_TABLE } from '../../../common/mysql/sites.ts';
 import type { Numbering } from '../../decide/schema/numbering.ts';
 import { plainStatement } from '../../decide/statements/statement.ts';
 import { ConnectionLost, ServerError } from '../../errors.ts';
 import type { Backend } from '../../members/backend.ts';
+import { errnoOf, runOn } from '../../members/primary.ts';
 import { COM, ERRNO, HEADER } from '../../protocol/constants.ts';
 import { Fields, frame, join, queryPacket, type Packets } from '../../protocol/packets.ts';
 import { firstRow, readResponse } from '../../protocol/response.ts';
@@ -160,6 +163,19 @@ async function blockWrites(backend: Backend, tables: readonly Table[]): Promise<
   if (error !== undefined && !NO_PRIVILEGE.has(error.errno)) throw error;
 }
 
+/** The members of a standby site have storage orders of their own, which cannot be read from here. */
+async function hasOtherSite(topology: Topology): Promise<boolean> {
+  const primary = topology.primary();
+  if (primary === undefined) throw new ConnectionLost();
+  return runOn(topology, primary, `TABLE ${TWO_SITES_TABLE}`).then(
+    () => true,
+    (cause: unknown) => {
+      if (errnoOf(cause) === ERRNO.noSuchTable) return false;
+      throw new ConnectionLost('Looking for a standby site failed', { cause });
+    },
+  );
+}
+
 /**
  * Whether the running members store a table's rows in the same order. The operator compares a
  * replica that is down when it returns, and prefers the other one in a failover until then.
@@ -175,6 +191,7 @@ async function hasOneOrder(coordinator: RecoveryCoordinator, { sql }: Table): Pr
   });
   if (expected.rows < 2) return true;
   const { topology } = coordinator.connector.context;
+  if (await hasOtherSite(topology)) return false;
   await topology.refresh();
   const replicas = topology.replicas();
   if (replicas.length === 0) throw new ConnectionLost();

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { diskProblem, Problem } from '../../../common/errors/problem.ts';
-import type { Site } from '../../../common/mysql/sites.ts';
+import { FIRST_SITE, type Site } from '../../../common/mysql/sites.ts';
 import { USERS } from '../../../common/names.ts';
 import { newSecret, SECRET_KEYS } from '../../../common/security/secrets.ts';
 import type { Passwords } from '../../../common/servers/mysql/accounts.ts';
@@ -128,11 +128,13 @@ export function describe(dataDir: string): void {
   writeJson(description, { format: FORMAT, createdAt }, `${secrets}.description`);
 }
 
-/** Whether the installation is one of two sites. */
-export function hasOtherSite(dataDir: string): boolean {
+export function readSite(dataDir: string): Site {
   const { site: path } = pathsIn(dataDir);
-  return existsSync(path) && (JSON.parse(readFileSync(path, 'utf8')) as Site).peer !== undefined;
+  return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Site) : { id: FIRST_SITE };
 }
+
+/** Whether the installation is one of two sites. */
+export const hasOtherSite = (dataDir: string): boolean => readSite(dataDir).peer !== undefined;
 
 /** Every secret of a stack. */
 export interface Secrets {

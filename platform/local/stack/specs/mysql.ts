@@ -1,4 +1,5 @@
 import { DEFAULTS } from '../../../../common/config/settings.ts';
+import { serverIdBase } from '../../../../common/mysql/sites.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
 import { CACHE_DIR } from '../../../../common/paths.ts';
 import { memberDirectory } from '../../../../common/servers/mysql/files.ts';
@@ -15,7 +16,7 @@ import { usesLowerCaseNames } from '../../mysql/name-case.ts';
 import { MemberRepair } from '../../mysql/repair.ts';
 import type { Launch, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf } from '../../upgrade/record.ts';
-import { readSecrets, type Secrets } from '../data-directory.ts';
+import { readSecrets, type Secrets, readSite } from '../data-directory.ts';
 import { COUNTS, inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
 import { type StackDependencies } from './dependencies.ts';
 
@@ -53,7 +54,7 @@ export function mysqlSpec(parts: StackDependencies, index: number): ProcessSpec 
     host: LOOPBACK,
     port: ports.mysql(index),
     adminPort: ports.mysqlAdmin(index),
-    serverId: index + 1,
+    serverId: serverIdBase(readSite(dataDir).id) + index + 1,
     members: COUNTS.mysql,
     webProcesses: config.configuredCounts.web,
     bufferPoolMiB: config.settings.mysql.bufferPoolMiB,
