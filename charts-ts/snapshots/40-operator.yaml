@@ -150,6 +150,12 @@ spec:
                   key: pods-may-start
                   name: holdfast-state
                   optional: true
+            - name: SITE
+              valueFrom:
+                configMapKeyRef:
+                  key: site
+                  name: holdfast-state
+                  optional: true
           image: holdfast:dev
           imagePullPolicy: IfNotPresent
           livenessProbe:

@@ -155,6 +155,12 @@ spec:
                 fieldRef:
                   apiVersion: v1
                   fieldPath: status.podIP
+            - name: SITE
+              valueFrom:
+                configMapKeyRef:
+                  key: site
+                  name: holdfast-state
+                  optional: true
             - name: MEMBERS
               value: mysql-0 mysql-1 mysql-2
             - name: MEMBERS_DOMAIN

@@ -11,6 +11,7 @@ import { killBusyApplier } from '../mysql/applier.ts';
 import { clone, type Donor } from '../mysql/clone.ts';
 import type { MemberControl } from '../mysql/control.ts';
 import { isDispensable } from './decide-standby.ts';
+import { activePeerOf } from './observation.ts';
 
 /** How long a restarted applier is watched for another failure, ms. */
 const RETRY_MS = 10_000;
@@ -27,6 +28,7 @@ export async function runStep(
   const decidedOn = context.watch.known().find(({ name }) => name === member)?.status;
   await context.followings.get(member);
   await context.locks.of(member).take();
+  await stopChaining(context, control);
   if (step.action === 'apply') return control.startApplier(await control.status());
   const before = await control.status();
   // A promotion that the decision has missed may be in the relay log, which these steps delete.
@@ -55,6 +57,19 @@ export async function runStep(
     case 'seed':
       return seed(context, step.donor, task);
   }
+}
+
+/**
+ * After a switch, a member can get the other site's writes through the member that it last followed.
+ * Its relay log would then never be applied and unchanged, which the next steps need.
+ */
+async function stopChaining({ peer }: Context, control: MemberControl): Promise<void> {
+  const site = peer.observation;
+  const epoch = site && activePeerOf(site)?.epoch;
+  if (epoch === undefined) return;
+  const { receiver, promise } = await control.status();
+  const isChained = !receiver.isToPeer && receiver.state !== 'off';
+  if (isChained && (promise?.epoch ?? 0) < epoch) await control.stopReceiver();
 }
 
 export async function giveUp(context: Context, member: string, reason: string): Promise<void> {

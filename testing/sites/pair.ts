@@ -43,10 +43,14 @@ export async function startWest({ west, file }: Pair): Promise<void> {
 }
 
 export const inRole = (stack: TestStack, role: 'active' | 'standby'): Promise<unknown> =>
-  stack.until(
-    `a healthy ${role} site`,
-    ({ operator }) => operator?.situation === 'healthy' && operator.site?.role === role,
-  );
+  stack
+    .until(
+      `a healthy ${role} site`,
+      ({ operator }) => operator?.situation === 'healthy' && operator.site?.role === role,
+    )
+    .catch(async ({ message }: Error) =>
+      assert.fail(`${message}\n${await stack.output('status')}`),
+    );
 
 /** Waits until all six members have exactly these IDs among their rows. */
 export async function assertRows(
