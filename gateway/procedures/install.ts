@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
 import { EPOCH_TABLE, OPERATOR_DATABASE } from '../../common/names.ts';
+import { untilChange } from '../members/primary.ts';
 import { CREATE_BARRIER_TABLE } from './barrier.ts';
 import { GRANTS_TO_GATEWAY, ROUTINES } from './index.ts';
 import { CREATE_LEASE_TABLE } from './leases.ts';
 import { KEY_PLACEHOLDER, TICKET_KEY } from './sessions.ts';
 import { CREATE_ZONE_MARKERS, LOG_TIME_ZONE } from './time-zone.ts';
-import { untilChange } from '../members/primary.ts';
 
 const LIMITS = { deadlineMs: 10_000 };
 const POLL_MS = 1000;

@@ -142,6 +142,8 @@ function problemOf(observation: ClusterObservation, decision: Decision): string 
         : 'repairs what does not respond, or without a primary';
     case 'refuse':
       return decision.remedy === '' ? 'refuses without a remedy' : undefined;
+    case 'standby':
+      return 'acts as a standby without another site';
     case 'nothing':
     case 'wait':
       return undefined;

@@ -40,6 +40,7 @@ function short(decision: Decision): string {
     case 'nothing':
     case 'wait':
     case 'refuse':
+    case 'standby':
       return `${decision.kind} (${decision.situation})`;
   }
   return decision satisfies never;

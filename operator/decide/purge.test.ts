@@ -35,6 +35,15 @@ test('purges until a quarter of the volume is free', () => {
   );
 });
 
+test('a standby purges only what the writable site has', () => {
+  // The epoch row names no member of this site.
+  const members = [0, 1, 2].map((index) => member(index, { row: [1, 7] }));
+  assert.deepEqual(
+    [undefined, gtids(upTo(2)), gtids(upTo(9))].map((source) => purged(110, { members, source })),
+    ['blocked', 2, 3],
+  );
+});
+
 test('keeps binary logs that are not what fills a large disk', () => {
   assert.equal(purged(0, { space: { size: 500_000 * MIB, free: 5000 * MIB } }), 'keep');
 });
