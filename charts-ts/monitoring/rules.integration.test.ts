@@ -42,7 +42,9 @@ test('promtool accepts the rules and scrape jobs of two installations in one con
     scrape_configs: ['a', 'b'].map((name) => localScrapeConfig(settings, name)),
   });
   const output = await promtool('check', 'config', '--lint-fatal', config);
-  assert.equal(output.match(/SUCCESS: 24 rules found/g)?.length, 2);
+  const { length } = ruleFile(settings, 'a').groups.flatMap(({ rules }) => rules);
+  assert.ok(length > 0);
+  assert.deepEqual(output.match(/\d+(?= rules found)/g)?.map(Number), [length, length]);
 });
 
 const seriesOf = (namespace: string, series: Scenario['series']): readonly object[] =>
