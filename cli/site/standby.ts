@@ -10,11 +10,16 @@ async function operatorOfPair(where: Where): Promise<OperatorView | null | undef
   return (await (await stackAt(where)).status()).operator;
 }
 
-/** @throws Problem if two sites rule the command out here. The command itself reports an installation that is not there */
+/** @throws Problem if two sites rule the command out here */
 export async function refuseOnStandby(command: string, where: Where): Promise<void> {
-  const operator = await operatorOfPair(where).catch(() => undefined);
   // The other site would keep the old password, and set it again after a switch.
-  if (command.endsWith(' rotate') && (operator === null || operator?.site !== undefined))
+  const needsOneSite = command.endsWith(' rotate');
+  const operator = await operatorOfPair(where).catch((error: unknown) => {
+    if (needsOneSite) throw error;
+    // A standby refuses the other commands' writes anyway, with a less helpful message.
+    return undefined;
+  });
+  if (needsOneSite && (operator === null || operator?.site !== undefined))
     throw new Problem(NOT_WITH_TWO_SITES, { code: 'OPERATION_REFUSED' });
   if (operator?.site?.role === 'standby')
     throw new Problem(`This site is a standby. Run holdfast ${command} on the writable site.`, {
