@@ -104,7 +104,7 @@ function addOperator(program: Command): void {
     .action(does(async () => (await import('./operate.ts')).switchover));
   program
     .command('verify')
-    .description('Check that all members have the same rows')
+    .description('Check that all members and the standby site have the same rows')
     .action(does(async () => (await import('./verify.ts')).verify));
   program
     .command('pause')

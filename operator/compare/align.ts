@@ -11,7 +11,7 @@ import type { MemberSessions } from './sessions.ts';
 
 const MARKERS = `${OPERATOR_DATABASE}.comparison_markers`;
 /** Each attempt has a row of its own, so that a lagging replica passes the failed ones. */
-const ATTEMPTS = 500;
+export const MARKERS_PER_SCANNER = 500;
 const QUIET_ATTEMPTS = 3;
 /** How long a replica may take to reach a position of the primary. */
 export const CATCH_UP_SECONDS = 30;
@@ -23,13 +23,22 @@ export const UNLOCK = 'ROLLBACK TO unlocked';
 
 type Replicas = readonly MemberSessions[];
 
-/** @throws Error if a replica lags too much, or no attempt succeeds */
-export async function align(primary: MemberSessions, replicas: Replicas): Promise<void> {
+/**
+ * @param firstMarker scanners that run at once need separate rows, or one's lock would hold back the
+ * other's marker, and with it the replica
+ * @throws Error if a replica lags too much, or no attempt succeeds
+ */
+export async function align(
+  primary: MemberSessions,
+  replicas: Replicas,
+  firstMarker = 1,
+): Promise<void> {
   for (let attempt = 0; attempt < QUIET_ATTEMPTS; attempt += 1)
     if (await alignWhileQuiet(primary, replicas)) return;
-  await createMarkers(primary);
+  const ids = Array.from({ length: MARKERS_PER_SCANNER }, (_, index) => firstMarker + index);
+  await createMarkers(primary, ids);
   await awaitEarlierMarkers(primary, replicas);
-  for (let id = 1; id <= ATTEMPTS; id += 1) {
+  for (const id of ids) {
     if (!(await alignAtMarker(primary, replicas, id))) continue;
     await primary.end('marker');
     return;
@@ -91,7 +100,7 @@ async function alignWhileQuiet(primary: MemberSessions, replicas: Replicas): Pro
   return found.every((own) => own !== undefined && isSameSet(own, executed));
 }
 
-async function createMarkers(primary: MemberSessions): Promise<void> {
+async function createMarkers(primary: MemberSessions, ids: readonly number[]): Promise<void> {
   const { isThere } = await primary.values(
     'marker',
     `SELECT COUNT(*) AS isThere FROM information_schema.TABLES
@@ -99,8 +108,7 @@ async function createMarkers(primary: MemberSessions): Promise<void> {
   );
   const create = `CREATE TABLE ${MARKERS} (id INT PRIMARY KEY, token BIGINT NOT NULL DEFAULT 0)`;
   if (isThere === 0) await primary.query('marker', create);
-  const ids = Array.from({ length: ATTEMPTS }, (_, index) => `(${index + 1})`);
-  await primary.query('marker', `INSERT IGNORE INTO ${MARKERS} (id) VALUES ${ids.join()}`);
+  await primary.query('marker', `INSERT IGNORE INTO ${MARKERS} (id) VALUES (${ids.join('),(')})`);
   await primary.end('marker');
 }
 

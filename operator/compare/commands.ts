@@ -81,6 +81,7 @@ export async function verify(comparing: Comparing, since: number): Promise<Verif
   if (context.comparisons.listing?.isTooLarge === true)
     return { since, state: 'failed', text: `The members' ${TOO_MANY_TABLES}.` };
   const { full } = comparer;
+  full?.standby?.prolong();
   if (primary === undefined || full === undefined) {
     await context.clock.sleep(REQUEST_MS);
     return { since, state: 'waiting', text: 'no primary with free disk space accepts writes' };
@@ -95,7 +96,7 @@ export async function verify(comparing: Comparing, since: number): Promise<Verif
   if (context.comparisons.size > 0 && full.differences.size === 0)
     await awaitBriefly(context, () => hasWork(eligibility.comparable(primary)));
   if (isCurrent() && !hasWork(eligibility.comparable(primary)))
-    return { since, ...resultOf(comparing, primary, full) };
+    return { since, ...(await addStandby(comparing, full, resultOf(comparing, primary, full))) };
   const lag = hasWork(eligibility.ready(primary, true)) ? undefined : 'a replica lags too much';
   const obstacle = comparer.problem ?? lag;
   const done = Math.max(0, full.tables - context.comparisons.size);
@@ -105,11 +106,34 @@ export async function verify(comparing: Comparing, since: number): Promise<Verif
     : { since, state: 'waiting', text: `${text}; ${obstacle}` };
 }
 
+type Result = Pick<Verification, 'state' | 'text'>;
+
+/** Once the members are done, compares the standby site, if there is one. */
+async function addStandby(
+  comparing: Comparing,
+  full: FullComparison,
+  members: Result,
+): Promise<Result> {
+  const { context, comparer } = comparing;
+  if (context.peer.observation?.peer === undefined) return members;
+  // A command that began meanwhile has replaced this comparison.
+  if (comparer.full !== full) return { state: 'running', text: 'starting again' };
+  const standby = comparer.compareStandby(full);
+  await awaitBriefly(context, () => standby.result !== undefined);
+  if (standby.result === undefined || comparer.full !== full)
+    return {
+      state: 'running',
+      text: `the standby site, ${standby.tables} of ${counted(full.tables, 'table')}`,
+    };
+  const { isEqual, text } = standby.result;
+  return { state: isEqual ? members.state : 'failed', text: `${members.text}\n${text}` };
+}
+
 function resultOf(
   { context, eligibility }: Comparing,
   primary: ReachableMember,
   { tables, rows, differences }: FullComparison,
-): Pick<Verification, 'state' | 'text'> {
+): Result {
   const results = [...eligibility.obstacles(primary)].map(([name, obstacle]) => {
     const table = differences.get(name);
     if (table !== undefined) {

@@ -11,6 +11,7 @@ import { Lister } from './lister.ts';
 import type { Eligibility } from './participants.ts';
 import type { Task } from './pending.ts';
 import { Scanner } from './scanner.ts';
+import { StandbyComparison } from './standby.ts';
 
 const INTERVAL_MS = 24 * 3_600_000;
 /** An operator that has just become active lets the cluster settle before it compares all data. */
@@ -36,6 +37,8 @@ export interface FullComparison {
   /** For each replica that differed, the table. */
   readonly differences: Map<string, string>;
   isComplete: boolean;
+  /** Follows the members' comparison, but only for `holdfast verify`. */
+  standby?: StandbyComparison;
 }
 
 export interface ComparerOptions {
@@ -101,8 +104,14 @@ export class Comparer {
     if (comparisons.listing?.isTooLarge === true) return;
     comparisons.addAll();
     const tables = comparisons.size;
+    this.full?.standby?.cancel();
     this.full = { startedAt, tables, rows: 0, differences: new Map(), isComplete: false };
     this.#renew();
+  }
+
+  /** Extends a comparison of all tables to the standby site, unless that has been done. */
+  compareStandby(full: FullComparison): StandbyComparison {
+    return (full.standby ??= new StandbyComparison({ ...this.#options, lister: this.lister }));
   }
 
   /** Learns what earlier operators have compared, once for each period in which this one is active. */

@@ -13,6 +13,8 @@ const WATCH_MS = 200;
 export interface Participants {
   readonly primary: MemberAddress;
   readonly replicas: readonly MemberAddress[];
+  /** See {@link align}. */
+  readonly firstMarker?: number;
   /** Turns false when a member's role or state changes, or this operator may no longer act. */
   readonly areCurrent: () => boolean;
 }
@@ -59,7 +61,7 @@ export class Round {
       this.#holding += 1;
       await this.#primary.query('watcher', `BEGIN; SELECT 1 FROM ${guarded} LIMIT 0`);
     }
-    await this.#explained(align(this.#primary, this.#replicas));
+    await this.#explained(align(this.#primary, this.#replicas, this.participants.firstMarker));
     this.alignedAt = this.#access.clock.now();
   }
 

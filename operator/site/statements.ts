@@ -1,6 +1,5 @@
 import { REPLAY_VARIABLES } from '../../common/mysql/replay-variables.ts';
 import { SITE_USER, sitePassword, TWO_SITES_TABLE } from '../../common/mysql/sites.ts';
-import { EPOCH_TABLE } from '../../common/names.ts';
 import type { MemberControl } from '../mysql/control.ts';
 import { jsonObject } from '../mysql/json-object.ts';
 import type { Row } from '../mysql/session.ts';
@@ -17,12 +16,9 @@ export const createSiteAccount = (primary: MemberControl): Promise<void> =>
       STATEMENT_MS,
     );
     await session.query(`CREATE USER IF NOT EXISTS ${ACCOUNT} ACCOUNT LOCK`, STATEMENT_MS);
-    for (const grant of [
-      'REPLICATION SLAVE, REPLICATION CLIENT, BACKUP_ADMIN ON *.*',
-      `SELECT ON ${EPOCH_TABLE}`,
-      'SELECT ON performance_schema.replication_connection_configuration',
-    ])
-      await session.query(`GRANT ${grant} TO ${ACCOUNT}`, STATEMENT_MS);
+    // `holdfast verify` reads all tables. An account that may clone has all data anyway.
+    const privileges = 'SELECT, REPLICATION SLAVE, REPLICATION CLIENT, BACKUP_ADMIN';
+    await session.query(`GRANT ${privileges} ON *.* TO ${ACCOUNT}`, STATEMENT_MS);
     const unlock = `ALTER USER ${ACCOUNT} IDENTIFIED BY ? PASSWORD EXPIRE NEVER ACCOUNT UNLOCK`;
     await session.query(unlock, STATEMENT_MS, password);
   });
