@@ -67,6 +67,7 @@ export function addDrillCommands(program: Command): void {
     )
     .option('--rounds <n>', 'number of rounds to run, instead of a duration', whole(1, 100_000))
     .option('--sql-only', 'run only the database and SQL clients, without the web stack')
+    .option('--sites', 'like --sql-only, with a standby site, a reader and planned switches')
     .option(...PRODUCTION)
     .action(does(async () => (await import('../drills/main.ts')).chaos));
   program

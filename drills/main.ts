@@ -21,6 +21,7 @@ import { Recording } from '../dashboard/server/recording.ts';
 import { CLUSTER_LOAD, DRILL_LOAD, slowed } from './api/load/load.ts';
 import { runChaos, type ChaosResult } from './chaos/chaos.ts';
 import { runLocalChaos } from './chaos/local.ts';
+import { runSiteChaos } from './chaos/sites/run.ts';
 import { summaryOf } from './chaos/summary.ts';
 import { chosen, list, say, untilInterrupted } from './command.ts';
 import { clusterStages } from './kubernetes/cluster.ts';
@@ -217,6 +218,7 @@ async function chaosOnTarget(options: ChaosOptions): Promise<ChaosResult> {
     const local = { ...plan, load: DRILL_LOAD, calm: { beforeMs: 0, afterMs: 0 } };
     const run = (common: SharedContext): Promise<ChaosResult> =>
       runLocalChaos(local, options, common);
+    if (options.sites === true) return await runSiteChaos(local, options, commonFor(outDir));
     // The dashboard shows only the API load.
     return await (options.sqlOnly === true ? run(commonFor(outDir)) : withDashboard(outDir, run));
   }

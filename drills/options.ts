@@ -40,6 +40,8 @@ export interface ChaosOptions extends SharedOptions {
   readonly rounds?: number;
   /** Starts no web stack, and injects only generated faults. */
   readonly sqlOnly?: boolean;
+  /** Like `sqlOnly`, with a standby site and a reader. */
+  readonly sites?: boolean;
   /** Emulates production conditions. */
   readonly production?: boolean;
 }

@@ -79,7 +79,8 @@ const COMMAND_RULES: Readonly<Record<string, (invocation: Invocation) => readonl
     ],
   ],
   chaos: ({ given, target }) => [
-    [target !== 'local', ['--sql-only', '--production'], 'on Kubernetes'],
+    [target !== 'local', ['--sql-only', '--sites', '--production'], 'on Kubernetes'],
+    [given.has('--sites'), ['--production'], 'with --sites'],
     [given.has('--round'), ['--minutes', '--rounds'], 'with --round'],
     [given.has('--rounds'), ['--minutes'], 'with --rounds'],
     [target === 'local', ['--data'], 'on chaos, which uses a temporary stack'],

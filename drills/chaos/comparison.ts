@@ -4,17 +4,18 @@ import type { Stage } from '../scenario.ts';
 
 /** Watches the operator's comparison of the members. A difference is a violation, even after its repair. */
 export class Comparison {
-  readonly #file: string;
+  readonly #files: readonly string[];
   readonly #reported = new Set<string>();
 
-  constructor(dataDir: string) {
-    this.#file = pathsIn(dataDir).history.operator;
+  constructor(...dataDirs: readonly string[]) {
+    this.#files = dataDirs.map((dataDir) => pathsIn(dataDir).history.operator);
   }
 
   /** Returns the `DATA_DIFFERS` events since the last call. */
   async takeViolations(): Promise<readonly string[]> {
-    const { entries } = await readHistoryFile(this.#file);
-    const fresh = entries
+    const histories = await Promise.all(this.#files.map((file) => readHistoryFile(file)));
+    const fresh = histories
+      .flatMap(({ entries }) => entries)
       .filter(({ code }) => code === 'DATA_DIFFERS')
       .map(({ code, at, text }) => `${code} at ${at}: ${text}.`)
       .filter((line) => !this.#reported.has(line));

@@ -7,9 +7,16 @@ import type { DiskRule } from '../harness/disk-faults.ts';
 
 export const MEMBERS = ['primary', 'replica-a', 'replica-b'] as const;
 export const GATEWAYS = ['gateway-0', 'gateway-1'] as const;
+/** Only a run with two sites has one. */
+export const READER = 'reader-0';
 
 export type Member = (typeof MEMBERS)[number];
-export type Role = Member | `${Member}-sync` | (typeof GATEWAYS)[number] | 'operator';
+export type Role =
+  | Member
+  | `${Member}-sync`
+  | (typeof GATEWAYS)[number]
+  | 'operator'
+  | typeof READER;
 
 export const proxyOf = (member: Member): Role => `${member}-sync`;
 
@@ -34,7 +41,8 @@ export type Part =
   | { readonly kind: 'cut'; readonly victims: readonly Role[]; readonly direction: Direction }
   | DiskPart
   | { readonly kind: 're-seed'; readonly victims: readonly [Member] }
-  | { readonly kind: 'switchover' };
+  | { readonly kind: 'switchover' | 'site switch' | 'link reset' }
+  | { readonly kind: 'link cut'; readonly direction: Direction };
 
 /** A fault whose parts begin one after another, and end together. */
 export interface GeneratedFault {
@@ -49,6 +57,7 @@ export interface GeneratedFault {
 
 /** Describes a part in a few words. @param nameOf replaces a role with the name of its process */
 export function describePart(part: Part, nameOf: (role: Role) => string = String): string {
+  if (part.kind === 'link cut') return `link cut (${part.direction})`;
   if (!('victims' in part)) return part.kind;
   const victims = part.victims.map(nameOf).join(' + ');
   if (part.kind === 'cut') return `cut ${victims} (${part.direction})`;

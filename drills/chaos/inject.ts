@@ -21,6 +21,7 @@ import {
   type Role,
 } from './fault-parts.ts';
 import type { Network } from './network.ts';
+import type { SiteLink } from './sites/link.ts';
 
 /** How long a fault continues after writes have resumed, so that both sides of a cut are used. */
 const OVERLAP_MS = 2000;
@@ -29,6 +30,8 @@ export interface Injectors {
   /** Null if the machine lacks a prerequisite. No part may need it then. */
   readonly network: Network | null;
   readonly diskFaults: DiskFaults | null;
+  /** The parts that involve two sites need it. */
+  readonly sites?: { readonly link: SiteLink; beginSwitch(): Promise<void> };
   /** Called when a disk fault ends without having affected an operation. */
   readonly onUnusedRule: () => void;
   /** Waits until these gateways acknowledge new writes, or until that is overdue. */
@@ -72,7 +75,9 @@ export const inject = ({ parts, staggerMs, forMs }: GeneratedFault, injectors: I
   });
 
 async function assignRoles({ stack, signal }: Stage): Promise<(role: Role) => string> {
-  const primary = await primaryOf(stack, signal);
+  const isStandby = (await stack.operator())?.site?.role === 'standby';
+  // A standby's gateways serve the other site and the reader from its first member.
+  const primary = isStandby ? (stack.memberNames[0] ?? '') : await primaryOf(stack, signal);
   const members = [primary, ...stack.memberNames.filter((name) => name !== primary)];
   const names = new Map<Role, string>();
   for (const [index, role] of MEMBERS.entries()) {
@@ -99,7 +104,7 @@ function begin(
   names: readonly string[],
   { stage, steps, injectors, undo }: Injection,
 ): Promise<void> | undefined {
-  const { network, diskFaults } = injectors;
+  const { network, diskFaults, sites } = injectors;
   switch (part.kind) {
     case 'kill':
       for (const { pid } of runningOf(stage, names)) signalGroup(pid, 'SIGKILL');
@@ -132,6 +137,14 @@ function begin(
       return afterComparison(stage, () => stage.stack.order(OPERATOR_API.switchover));
     case 're-seed':
       return stage.stack.order(OPERATOR_API.discardData, { member: names[0], confirm: 'yes' });
+    case 'site switch':
+      return sites?.beginSwitch();
+    case 'link cut':
+      undo.use(sites?.link.cut(part.direction));
+      return undefined;
+    case 'link reset':
+      sites?.link.reset();
+      return undefined;
     default:
       return part satisfies never;
   }

@@ -11,13 +11,38 @@ import {
 } from './chaos.ts';
 import { Comparison } from './comparison.ts';
 import { GATEWAYS } from './fault-parts.ts';
+import type { Abilities } from './generate.ts';
 import { hostsOf } from './hosts.ts';
 import { IdleConnections } from './idle-connections.ts';
 import { inject } from './inject.ts';
 import { kindsFor } from './kinds.ts';
 import { Network } from './network.ts';
 import { playRound } from './round.ts';
+import { oneStack } from './servers.ts';
 import { SqlChecks, STALE_READ_MS } from './sql-checks.ts';
+
+/** Finds the faults that this machine can inject, and reports the others. */
+export function findAbilities({ note }: SharedContext): {
+  readonly abilities: Abilities;
+  readonly skipped: readonly string[];
+} {
+  const [forCuts, forDisks] = [Network.missingPrerequisite(), missingForPreload()];
+  const skipped = [
+    ...(forCuts === undefined ? [] : [`generated network cuts, which require ${forCuts}`]),
+    ...(forDisks === undefined ? [] : [`disk faults, which require ${forDisks}`]),
+  ];
+  for (const text of skipped) note(`Skipped: ${text}.`);
+  return {
+    abilities: { cuts: forCuts === undefined, diskFaults: forDisks === undefined },
+    skipped,
+  };
+}
+
+export const settingsFor = (sqlOnly: boolean): Readonly<Record<string, string>> => ({
+  HOLDFAST_DATABASE_ONLY: String(sqlOnly),
+  HOLDFAST_GATEWAY_REPLICAS: String(GATEWAYS.length),
+  HOLDFAST_GATEWAY_STALE_READ_SECONDS: String(STALE_READ_MS / 1000),
+});
 
 /** Starts a temporary stack, and runs chaos on it with SQL clients and generated faults. */
 export async function runLocalChaos(
@@ -26,21 +51,11 @@ export async function runLocalChaos(
   common: SharedContext,
 ): Promise<ChaosResult> {
   const { sqlOnly = false, production = false } = options;
-  const [forCuts, forDisks] = [Network.missingPrerequisite(), missingForPreload()];
-  const skipped = [
-    ...(forCuts === undefined ? [] : [`generated network cuts, which require ${forCuts}`]),
-    ...(forDisks === undefined ? [] : [`disk faults, which require ${forDisks}`]),
-  ];
-  for (const text of skipped) common.note(`Skipped: ${text}.`);
-  const settings = {
-    HOLDFAST_DATABASE_ONLY: String(sqlOnly),
-    HOLDFAST_GATEWAY_REPLICAS: String(GATEWAYS.length),
-    HOLDFAST_GATEWAY_STALE_READ_SECONDS: String(STALE_READ_MS / 1000),
-  };
+  const { abilities, skipped } = findAbilities(common);
   const stages = new OwnStages(common, {
     production,
-    hasDiskFaults: forDisks === undefined,
-    settings,
+    hasDiskFaults: abilities.diskFaults,
+    settings: settingsFor(sqlOnly),
   });
   try {
     const stage = await stages.stageFor({
@@ -49,9 +64,10 @@ export async function runLocalChaos(
     });
     const diskFaults = stage.own?.diskFaults ?? null;
     diskFaults?.checkLoadedBy(hostsOf(stage).running());
-    using network = forCuts === undefined ? new Network(hostsOf(stage)) : null;
+    using network = abilities.cuts ? new Network(hostsOf(stage)) : null;
     await using pool = production ? await IdleConnections.open(stage) : null;
-    await using sql = await SqlChecks.start(stage, { ...options, healMs: plan.healMs });
+    const servers = await oneStack(stage);
+    await using sql = await SqlChecks.start(servers, { ...options, healMs: plan.healMs });
     let unused = 0;
     const injectors = {
       onUnusedRule: () => void (unused += 1),
@@ -59,11 +75,10 @@ export async function runLocalChaos(
       diskFaults,
       untilWriting: sql.untilWriting,
     };
-    const abilities = { cuts: network !== null, diskFaults: diskFaults !== null };
     const kinds = kindsFor(sqlOnly, abilities, (fault) => inject(fault, injectors));
     const comparison = new Comparison(stage.stack.dataDir);
     const play = (round: Round<Stage>): Promise<RoundResult> =>
-      playRound(round, { stage, sql, comparison, pool, options, healMs: plan.healMs });
+      playRound(round, { servers, sql, comparison, pool, options, healMs: plan.healMs });
     const chaos = await runChaos({ ...plan, kinds, play }, stage);
     if (unused > 0) chaos.totals.faults['unused disk fault'] = unused;
     const complaints = [

@@ -9,10 +9,11 @@ import { differences } from '../stack/members.ts';
 import type { Round, RoundResult } from './chaos.ts';
 import type { Comparison } from './comparison.ts';
 import type { IdleConnections } from './idle-connections.ts';
+import { untilHealed, type Servers } from './servers.ts';
 import type { SqlChecks, SqlRound } from './sql-checks.ts';
 
 interface Context {
-  readonly stage: Stage;
+  readonly servers: Servers;
   readonly sql: SqlChecks;
   readonly comparison: Comparison;
   readonly pool: IdleConnections | null;
@@ -45,12 +46,13 @@ export async function playRound(round: Round<Stage>, context: Context): Promise<
   return { ...result, advice: saveFailure(round, result, checked, context) };
 }
 
-async function withoutApi(fault: Fault, { stage, healMs }: Context): Promise<RoundResult> {
-  const { stack, signal } = stage;
+async function withoutApi(fault: Fault, { servers, healMs }: Context): Promise<RoundResult> {
+  const { signal } = servers.writable;
   try {
-    await stack.waitForHealth(healMs, signal);
-    const { evidence } = await fault(stage);
-    return { evidence, complaints: await differences(stack, healMs, signal), isBroken: false };
+    await untilHealed(servers, healMs);
+    const { evidence } = await fault(servers.writable);
+    const complaints = await differences(await servers.copies(), healMs, signal);
+    return { evidence, complaints, isBroken: false };
   } catch (error) {
     signal.throwIfAborted();
     return { evidence: [], complaints: [reasonOf(error)], isBroken: true };
@@ -62,16 +64,18 @@ function saveFailure(
   { number, name }: Round<Stage>,
   { evidence, complaints }: RoundResult,
   checked: SqlRound | undefined,
-  { stage, options }: Context,
+  { servers, options }: Context,
 ): readonly string[] {
-  const { seed, out, sqlOnly, production, slack } = options;
+  const { seed, out, sqlOnly, sites, production, slack } = options;
   const directory = join(out, `chaos-seed-${seed}-round-${number}-${stampNow()}`);
-  const { logs, history } = pathsIn(stage.stack.dataDir);
-  for (const path of [logs, ...Object.values(history)].filter(existsSync))
-    cpSync(path, join(directory, basename(path)), { recursive: true });
+  for (const [name, dataDir] of Object.entries(servers.dataDirs)) {
+    const { logs, history } = pathsIn(dataDir);
+    for (const path of [logs, ...Object.values(history)].filter(existsSync))
+      cpSync(path, join(directory, name, basename(path)), { recursive: true });
+  }
   const command = [
     `npx holdfast chaos --seed ${seed} --round ${number}`,
-    ...(sqlOnly === true ? ['--sql-only'] : []),
+    ...(sites === true ? ['--sites'] : sqlOnly === true ? ['--sql-only'] : []),
     ...(production === true ? ['--production'] : []),
     ...(slack === 1 ? [] : [`--slack ${slack}`]),
   ].join(' ');

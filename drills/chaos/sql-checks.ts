@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { healthProblems } from '../../platform/status/health.ts';
-import type { FaultRecord, Stage } from '../scenario.ts';
+import type { FaultRecord } from '../scenario.ts';
 import {
   checkHistory,
   checkProgress,
@@ -12,11 +11,9 @@ import {
   type SqlLoad,
   type Status,
 } from '../sql/index.ts';
-import { problemsOf } from '../stack/health.ts';
 import { CHAOS_DATABASE, primaryOf } from '../stack/members.ts';
-import { untilHealthy } from '../stack/under-test.ts';
-import { GATEWAYS } from './fault-parts.ts';
 import type { ChosenFault } from './schedule.ts';
+import { untilHealed, type Servers } from './servers.ts';
 import { StatusLog } from './status-log.ts';
 
 /** The stack's `gateway.staleReadSeconds`. The default would excuse any stale read in a round. */
@@ -48,32 +45,34 @@ export interface SqlRound {
 
 /** SQL clients on every gateway, which stay connected from round to round. */
 export class SqlChecks implements AsyncDisposable {
-  readonly #stage: Stage;
+  readonly #servers: Servers;
+  readonly #gateways: readonly string[];
   readonly #options: Options;
   readonly #load: SqlLoad;
   readonly #statuses: StatusLog;
   /** The clients' clock starts with the run, so that reports show small numbers. */
   readonly #now: () => number;
 
-  private constructor(stage: Stage, options: Options, load: SqlLoad, now: () => number) {
-    this.#stage = stage;
+  private constructor(servers: Servers, options: Options, load: SqlLoad, now: () => number) {
+    this.#servers = servers;
+    this.#gateways = servers.gateways.map(({ name }) => name);
     this.#options = options;
     this.#load = load;
     this.#now = now;
-    this.#statuses = new StatusLog({ stack: stage.stack, now });
+    this.#statuses = new StatusLog({ status: () => servers.writable.stack.status(), now });
   }
 
   /** Creates the clients' database and account on a new stack, and connects them. */
-  static async start(stage: Stage, options: Options): Promise<SqlChecks> {
+  static async start(servers: Servers, options: Options): Promise<SqlChecks> {
+    const stage = servers.writable;
     const { stack, signal } = stage;
-    const address = await stack.gateway();
     const login = { user: USER, password: randomUUID(), database: CHAOS_DATABASE };
     using root = await stack.root(await primaryOf(stack, signal));
     await root.query(`CREATE DATABASE ${CHAOS_DATABASE}`);
     await root.query(`CREATE USER ${USER} IDENTIFIED BY ?`, [login.password]);
     await root.query(`GRANT ALL ON ${CHAOS_DATABASE}.* TO ${USER}`);
     await root.query(`GRANT XA_RECOVER_ADMIN ON *.* TO ${USER}`);
-    const endpoints = GATEWAYS.map((name, gateway) => ({ name, gateway, ...address, ...login }));
+    const endpoints = servers.gateways.map((gateway) => ({ ...gateway, ...login }));
     const startMs = stage.now();
     const now = (): number => stage.now() - startMs;
     const load = await startSqlLoad({
@@ -85,7 +84,7 @@ export class SqlChecks implements AsyncDisposable {
     });
     // Each fault starts its own round.
     await load.endRound();
-    return new SqlChecks(stage, options, load, now);
+    return new SqlChecks(servers, options, load, now);
   }
 
   /**
@@ -94,12 +93,12 @@ export class SqlChecks implements AsyncDisposable {
    * @throws Error if the fault cannot be injected, or the stack does not recover
    */
   async observe(
-    { name, fault, working = GATEWAYS, isTruncating, countsAs = [] }: ChosenFault,
+    { name, fault, working = this.#gateways, isTruncating, countsAs = [] }: ChosenFault,
     onChecked: (round: SqlRound) => void,
   ): Promise<FaultRecord> {
-    const { signal } = this.#stage;
+    const { signal } = this.#servers.writable;
     this.#load.startRound(isTruncating === true ? 'truncating' : 'steady');
-    await this.untilWriting(GATEWAYS);
+    await this.untilWriting(this.#gateways);
     await sleep(CALM_MS, undefined, { signal });
     const hasDiskErrors = countsAs.includes('disk error');
     const faults: Fault[] = [];
@@ -112,10 +111,10 @@ export class SqlChecks implements AsyncDisposable {
     let damage: FaultRecord | undefined;
     let healedMs: number;
     try {
-      damage = await during(name, () => fault(this.#stage));
-      await during('recovery', () => this.#untilHealed());
+      damage = await during(name, () => fault(this.#servers.writable));
+      await during('recovery', () => untilHealed(this.#servers, this.#options.healMs));
       healedMs = this.#now();
-      await this.untilWriting(GATEWAYS);
+      await this.untilWriting(this.#gateways);
       await sleep(CALM_MS, undefined, { signal });
     } finally {
       if (!signal.aborted)
@@ -134,25 +133,14 @@ export class SqlChecks implements AsyncDisposable {
     const hasWritten = (name: string): boolean => this.#load.lastWriteMs(name) > fromMs;
     const isSettled = (): boolean =>
       gateways.every(hasWritten) &&
-      (GATEWAYS.some(hasWritten) || !this.#statuses.isHealthyAt(this.#now()));
+      (this.#gateways.some(hasWritten) || !this.#statuses.isHealthyAt(this.#now()));
     while (!isSettled() && this.#now() - fromMs <= RESUME_MS * this.#options.slack)
-      await sleep(POLL_MS, undefined, { signal: this.#stage.signal });
+      await sleep(POLL_MS, undefined, { signal: this.#servers.writable.signal });
   };
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#statuses[Symbol.dispose]();
     await this.#load.stop();
-  }
-
-  /** Also waits for pending repairs, which would make the next fault a double failure. */
-  async #untilHealed(): Promise<void> {
-    const { stack, signal } = this.#stage;
-    const poll = async (): Promise<readonly string[]> => {
-      const status = await stack.status();
-      return [...problemsOf(status), ...healthProblems(status).map(({ text }) => text)];
-    };
-    const silent = 'the supervisor is not responding';
-    await untilHealthy({ poll, silent, timeoutMs: this.#options.healMs, everyMs: 250 }, signal);
   }
 
   async #check(

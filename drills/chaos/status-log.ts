@@ -1,20 +1,24 @@
 import { untilTick } from '../../common/async/wait.ts';
 import { healthProblems } from '../../platform/status/health.ts';
 import type { StackStatus } from '../../platform/status/view.ts';
-import type { Stage } from '../scenario.ts';
 import type { Status } from '../sql/index.ts';
 
 const EVERY_MS = 500;
 /** A paused supervisor reports nothing. */
 const STALE_MS = 3000;
 
+interface Source {
+  readonly status: () => Promise<StackStatus>;
+  readonly now: () => number;
+}
+
 /** Samples what `holdfast status` would report, until it is disposed. */
 export class StatusLog implements Disposable {
   readonly all: Status[] = [];
   readonly #stopping = new AbortController();
 
-  constructor(stage: Pick<Stage, 'stack' | 'now'>) {
-    void this.#sample(stage, this.#stopping.signal);
+  constructor(source: Source) {
+    void this.#sample(source, this.#stopping.signal);
   }
 
   isHealthyAt(nowMs: number): boolean {
@@ -26,9 +30,9 @@ export class StatusLog implements Disposable {
     this.#stopping.abort();
   }
 
-  async #sample({ stack, now }: Pick<Stage, 'stack' | 'now'>, signal: AbortSignal): Promise<void> {
+  async #sample({ status, now }: Source, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const situation = await stack.status().then(situationIn, () => 'no status');
+      const situation = await status().then(situationIn, () => 'no status');
       this.all.push({ atMs: now(), situation });
       await untilTick(EVERY_MS, signal);
     }

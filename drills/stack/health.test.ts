@@ -79,3 +79,11 @@ test("the stack's health check reports members that are missing, are lagging, ha
   assert.deepEqual(found(PRIMARY, { ...REPLICA, lagSeconds: 7 }), ['mysql-1 is 7 s behind']);
   assert.deepEqual(found({ ...PRIMARY, role: 'fenced' }, REPLICA), ['mysql-0 is fenced']);
 });
+
+test('a standby site needs no primary, and is healthy if its operator says so', () => {
+  const site = { role: 'standby', peer: '', lagSeconds: 0, problem: null } as const;
+  const problemsIn = (situation: 'healthy' | 'degraded') =>
+    problemsOf({ ...HEALTHY, operator: { ...OPERATOR, primary: null, site, situation } });
+  assert.deepEqual(problemsIn('healthy'), []);
+  assert.deepEqual(problemsIn('degraded'), ['the standby site is degraded']);
+});

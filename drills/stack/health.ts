@@ -27,6 +27,8 @@ export function problemsOfMembers(
   operator: OperatorView,
   names: readonly string[],
 ): readonly string[] {
+  if (operator.site?.role === 'standby')
+    return operator.situation === 'healthy' ? [] : [`the standby site is ${operator.situation}`];
   if (operator.primary === null) return ['there is no primary'];
   return names.flatMap((name) => {
     const member = operator.members.find((one) => one.name === name);

@@ -43,9 +43,12 @@ export const primaryMovedFrom = (
     return `${operator.primary} is the primary, epoch ${operator.epoch ?? '?'}.`;
   });
 
+/** MySQL servers that should have the same data. */
+export type Copies = Pick<StackUnderTest, 'memberNames' | 'sql'>;
+
 /** Runs `use` with a new session on a member, and then closes the session. */
 export async function withSql<T>(
-  stack: StackUnderTest,
+  stack: Copies,
   name: string,
   use: (sql: Connection) => Promise<T>,
 ): Promise<T> {
@@ -93,7 +96,7 @@ export function differencesOf([first, ...others]: readonly Contents[]): readonly
 
 /** Waits until all members have equal data. @returns the differences that remain at the timeout */
 export async function differences(
-  stack: StackUnderTest,
+  stack: Copies,
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
@@ -108,7 +111,7 @@ export async function differences(
   return last;
 }
 
-const contentsOf = (stack: StackUnderTest, name: string): Promise<Contents> =>
+const contentsOf = (stack: Copies, name: string): Promise<Contents> =>
   withSql(stack, name, async (sql) => {
     const executed = await valueIn(sql, '@@global.gtid_executed');
     const [tables] = await sql.query<RowDataPacket[]>(

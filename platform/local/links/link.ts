@@ -94,12 +94,17 @@ export class Link {
     this.#weather = weather;
   }
 
+  /** Ends all connections. */
+  reset(): void {
+    for (const { sockets } of this.#pairs) for (const socket of sockets) socket.destroy();
+  }
+
   /** Ends all connections and stops listening. */
   async close(): Promise<void> {
     this.#isClosed = true;
     const closed = this.#server.listening ? once(this.#server, 'close') : Promise.resolve();
     this.#server.close();
-    for (const { sockets } of this.#pairs) for (const socket of sockets) socket.destroy();
+    this.reset();
     await closed;
   }
 

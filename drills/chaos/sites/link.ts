@@ -1,0 +1,54 @@
+import { LOOPBACK } from '../../../common/names.ts';
+import { Link } from '../../../platform/local/links/link.ts';
+import { reservePorts } from '../../harness/ports.ts';
+import type { Direction } from '../fault-parts.ts';
+
+const CONDITIONS = { delayMs: 30, lost: 0 };
+
+/** The network between two sites: a proxy before each write port, which delays both directions. */
+export class SiteLink implements AsyncDisposable {
+  /** For each site, the `HOST:PORT` at which the other one reaches it. */
+  readonly addresses: readonly string[];
+  readonly #links: readonly Link[];
+
+  private constructor(links: readonly Link[], firstPort: number) {
+    this.#links = links;
+    this.addresses = links.map((_, index) => `${LOOPBACK}:${firstPort + index}`);
+    this.#mend();
+  }
+
+  static async open(writePorts: readonly number[]): Promise<SiteLink> {
+    const firstPort = await reservePorts();
+    const links = writePorts.map((port, index) => Link.open(firstPort + index, port));
+    return new SiteLink(await Promise.all(links), firstPort);
+  }
+
+  /** Holds all data until the result is disposed. @param direction as seen from the first site */
+  cut(direction: Direction): Disposable {
+    const [first, second] = this.#links;
+    const sides = {
+      'both ways': ['both', 'both'],
+      inbound: ['to', 'from'],
+      outbound: ['from', 'to'],
+    } as const;
+    first?.cut(sides[direction][0]);
+    second?.cut(sides[direction][1]);
+    return { [Symbol.dispose]: () => this.#mend() };
+  }
+
+  /** Ends all connections between the sites. */
+  reset(): void {
+    for (const link of this.#links) link.reset();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#links.map((link) => link.close()));
+  }
+
+  #mend(): void {
+    for (const link of this.#links) {
+      link.mend();
+      link.expose(CONDITIONS);
+    }
+  }
+}
