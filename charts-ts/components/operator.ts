@@ -76,13 +76,18 @@ export const OPERATOR_RULES: V1PolicyRule[] = [
     'apps',
     'statefulsets',
     ['get'],
-    [WORKLOADS.mysql, WORKLOADS.redis, WORKLOADS.sentinel, WORKLOADS.backup],
+    [WORKLOADS.mysql, WORKLOADS.redis, WORKLOADS.sentinel, WORKLOADS.reader, WORKLOADS.backup],
   ),
   rule('apps', 'deployments', ['get'], [WORKLOADS.web, WORKLOADS.edge]),
   // Only the scale subresource is granted. Permission to patch a workload would allow running any
   // image with any Secret of the namespace.
   rule('apps', 'deployments/scale', ['patch'], [WORKLOADS.web, WORKLOADS.edge]),
-  rule('apps', 'statefulsets/scale', ['patch'], [WORKLOADS.redis, WORKLOADS.sentinel]),
+  rule(
+    'apps',
+    'statefulsets/scale',
+    ['patch'],
+    [WORKLOADS.redis, WORKLOADS.sentinel, WORKLOADS.reader],
+  ),
 ];
 
 const environmentOf = (settings: Settings): V1EnvVar[] => [

@@ -18,7 +18,7 @@ import { READER_USER, USERS } from '../../common/names.ts';
 import { withMemberHosts } from '../member-hosts.ts';
 import {
   disruptionBudget,
-  metaOf,
+  scaledMetaOf,
   selectorOf,
   service,
   servicePort,
@@ -131,9 +131,8 @@ const objectsOf = (settings: Settings): readonly Manifest[] => [
   {
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
-    metadata: metaOf('reader'),
+    metadata: scaledMetaOf('reader', settings.readers.replicas),
     spec: {
-      replicas: settings.readers.replicas,
       serviceName: 'reader',
       podManagementPolicy: 'Parallel',
       updateStrategy: { type: 'RollingUpdate' },

@@ -104,6 +104,7 @@ rules:
       - mysql
       - redis
       - sentinel
+      - reader
       - backup
     resources:
       - statefulsets
@@ -132,6 +133,7 @@ rules:
     resourceNames:
       - redis
       - sentinel
+      - reader
     resources:
       - statefulsets/scale
     verbs:
@@ -309,6 +311,7 @@ rules:
     resourceNames:
       - redis
       - sentinel
+      - reader
       - gateway
     resources:
       - statefulsets
@@ -329,6 +332,7 @@ rules:
     resourceNames:
       - redis
       - sentinel
+      - reader
     resources:
       - statefulsets/scale
     verbs:

@@ -8,11 +8,12 @@ import {
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { stackAt } from './running-stack.ts';
 
+/** Omits the empty tiers. A database-only installation may have no others. */
 const countsText = (counts: WantedCounts): string =>
   [...TIERS, 'shards' as const]
     .filter((tier) => (counts[tier] ?? 0) > 0)
     .map((tier) => `${tier}=${counts[tier]}`)
-    .join(' ');
+    .join(' ') || 'reader=0';
 
 /** Formats the number of processes per tier as lines of holdfast.yaml. */
 function settingLines(counts: Partial<Counts>): readonly string[] {

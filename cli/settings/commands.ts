@@ -35,7 +35,7 @@ export function addConfigCommands(program: Command): void {
     .description('Change the number of processes in a tier, or add MySQL shards')
     .argument(
       '[counts...]',
-      'such as web=5 redis=4 sentinel=5 edge=3 shards=2; omit them to print the counts',
+      'such as web=5 redis=4 sentinel=5 edge=3 reader=1 shards=2; omit them to print the counts',
     )
     .option('--json', 'print the result as JSON')
     .action(does(async () => (await import('../operations/scale.ts')).scale));

@@ -253,6 +253,7 @@ export const SCALED = {
   edge: 'deployment',
   redis: 'statefulset',
   sentinel: 'statefulset',
+  reader: 'statefulset',
 } as const;
 /** One of {@link SCALED}. */
 export type ScaledWorkload = keyof typeof SCALED;

@@ -1,6 +1,5 @@
 import { TIERS, type Counts, type WantedCounts } from '../../common/config/sections/counts.ts';
 import { CONTROLLER } from '../../common/deployment/custom-resource.ts';
-import { needsApi } from '../../common/deployment/database-only.ts';
 import { EDGE_NODE_LABEL, WORKLOADS } from '../../common/deployment/kubernetes.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import type { Kube } from '../../common/kubernetes-client/client.ts';
@@ -23,10 +22,8 @@ import { installedShards } from './shard-count.ts';
 export async function currentCounts(kube: Kube): Promise<Counts & WantedCounts> {
   const shards = await installedShards(kube);
   const found = await Promise.all(TIERS.map((tier) => kube.find(resourceOf(tier), tier)));
-  if (shards === 1 && found[0] === undefined) {
-    if (await kube.find('statefulSets', WORKLOADS.mysql)) throw needsApi('holdfast scale');
+  if (shards === 1 && !found[0] && !(await kube.find('statefulSets', WORKLOADS.mysql)))
     throw notRunning(kube);
-  }
   const tiers = found.map((workload, at) => [TIERS[at], workload ? replicasOf(workload) : 0]);
   return { ...(Object.fromEntries(tiers) as Counts), ...(shards > 1 && { shards }) };
 }

@@ -46,7 +46,6 @@ slowTest(
       assert.deepEqual([...kinds].toSorted(), ['gateway', 'mysql', 'operator', 'sync']);
       assert.equal((await stack.run('status')).code, 0);
       for (const args of [
-        ['scale'],
         ['scale', 'web=3'],
         ['seed', '--rows=1'],
         ['drill', '--here', 'no-fault'],

@@ -67,7 +67,7 @@ export function localInstallation(root: Host, shard = 0): Installation {
         portsFrom(host.parts().config.basePort).backup,
         operatorToken(secretsOf(host).mysql.replication),
       ),
-    tiers: localTiers(root),
+    tiers: localTiers(root, () => localInstallation(root)),
     shards: root.shards,
     databases: localDatabases(root.dataDir, shard),
     releases: localReleases(host),

@@ -1,3 +1,4 @@
+import { scalesApi } from '../../common/config/sections/counts.ts';
 import { needsApi } from '../../common/deployment/database-only.ts';
 import { requestCounts } from '../maintenance/scale/request.ts';
 import { checkGrowth } from '../maintenance/shards/next.ts';
@@ -16,8 +17,7 @@ export function localStack(data: string): RunningStack {
     sendToOperator: (order) => sendToOperator(data, order),
     logs: (name, options) => logs(data, name, options),
     counts: async () => {
-      const { processes, databaseOnly, shards } = await requireStatus(data);
-      if (databaseOnly === true && shards === undefined) throw needsApi('holdfast scale');
+      const { processes, shards } = await requireStatus(data);
       const count = (kind: string): number =>
         processes.filter((one) => one.kind === kind && one.state !== 'stopping').length;
       return {
@@ -25,13 +25,13 @@ export function localStack(data: string): RunningStack {
         edge: count('nginx'),
         redis: count('redis'),
         sentinel: count('sentinel'),
+        reader: count('reader'),
         ...(shards && { shards: shards.length }),
       };
     },
     scale: async (counts, report) => {
       const { databaseOnly, shards } = await requireStatus(data);
-      if (databaseOnly === true && Object.keys(counts).some((name) => name !== 'shards'))
-        throw needsApi('holdfast scale');
+      if (databaseOnly === true && scalesApi(counts)) throw needsApi('holdfast scale');
       if (counts.shards !== undefined) checkGrowth(counts.shards, shards?.length ?? 1);
       const { localRecord } = await import('./commands/control.ts');
       await requestCounts(localRecord(data), counts, report);

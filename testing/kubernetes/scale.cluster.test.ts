@@ -69,7 +69,13 @@ slowTest(
           await killReconcilerAtEachStep(sub, kube);
           assert.match(await untilEnded(), /sentinel: setting the count to 4[^]*count to 3/);
         });
-        assert.deepEqual(await currentCounts(kube), { web: 2, edge: 2, redis: 2, sentinel: 3 });
+        assert.deepEqual(await currentCounts(kube), {
+          web: 2,
+          edge: 2,
+          redis: 2,
+          sentinel: 3,
+          reader: 0,
+        });
       },
     );
 
@@ -86,7 +92,13 @@ slowTest(
           stdout,
           /edge=3 needs 3 schedulable nodes.*sentinel=4 is not highly available/,
         );
-        assert.deepEqual(await currentCounts(kube), { web: 2, edge: 2, redis: 2, sentinel: 3 });
+        assert.deepEqual(await currentCounts(kube), {
+          web: 2,
+          edge: 2,
+          redis: 2,
+          sentinel: 3,
+          reader: 0,
+        });
       },
     );
 

@@ -8,13 +8,20 @@ const countsWith = (values: object, platform: Platform = 'local') =>
   countsOf(resolveSettings([{ source: 'test', values }], platform).settings);
 
 test('the default replica counts depend on the platform and the Redis topology', () => {
-  assert.deepEqual(countsWith({}), { web: 2, edge: 2, redis: 3, sentinel: 3 });
-  assert.deepEqual(countsWith({}, 'kubernetes'), { web: 3, edge: 2, redis: 3, sentinel: 3 });
+  assert.deepEqual(countsWith({}), { web: 2, edge: 2, redis: 3, sentinel: 3, reader: 0 });
+  assert.deepEqual(countsWith({}, 'kubernetes'), {
+    web: 3,
+    edge: 2,
+    redis: 3,
+    sentinel: 3,
+    reader: 0,
+  });
   assert.deepEqual(countsWith({ 'redis.layer': 'double' }), {
     web: 2,
     edge: 2,
     redis: 2,
     sentinel: 0,
+    reader: 0,
   });
   assert.equal(countsWith({ 'redis.layer': 'double', 'redis.replicas': 4 }).redis, 4);
 });
@@ -30,12 +37,13 @@ test('rejects replica counts that are too low for high availability or too high 
 
 test('parses `holdfast scale` arguments such as web=5, with synonyms and in any letter case', () => {
   assert.deepEqual(
-    parseCounts(['web=5', 'Redis=4', 'sentinels=5', 'nginx=3', 'mysql=3', 'web=5']),
+    parseCounts(['web=5', 'Redis=4', 'sentinels=5', 'nginx=3', 'mysql=3', 'web=5', 'readers=0']),
     {
       web: 5,
       redis: 4,
       sentinel: 5,
       edge: 3,
+      reader: 0,
     },
   );
 });
@@ -47,6 +55,7 @@ for (const [words, message] of [
   ['sentinel=2', /no majority/],
   ['mysql=5', /MySQL always has 3 members/],
   ['edge=6', /room for 5/],
+  ['reader=10', /room for 9/],
   ['wep=3', /Did you mean web\?/],
   ['constructor=3', /Expected web, edge, redis, sentinel/],
   ['web', /not TIER=COUNT/],

@@ -3,12 +3,13 @@ import { UsageError } from '../../terminal/command.ts';
 import { printable } from '../../terminal/printable.ts';
 import { integer, type Platform, type Violation } from '../kinds.ts';
 import { nearest } from '../suggest.ts';
+import { MAX_READERS } from './readers.ts';
 import { whyNoShards } from './shards.ts';
 
 /* How many processes or pods each tier has. */
 
 /** The tiers that `holdfast scale` changes. */
-export const TIERS = ['web', 'edge', 'redis', 'sentinel'] as const;
+export const TIERS = ['web', 'edge', 'redis', 'sentinel', 'reader'] as const;
 
 export type Tier = (typeof TIERS)[number];
 
@@ -18,26 +19,31 @@ export type Counts = Readonly<Record<Tier, number>>;
 /** The counts requested with `holdfast scale`. */
 export type WantedCounts = Partial<Counts> & { readonly shards?: number };
 
+/** Whether the counts include a tier that a database-only installation lacks. */
+export const scalesApi = (counts: WantedCounts): boolean =>
+  TIERS.some((tier) => tier !== 'reader' && tier in counts);
+
 /** The path of the setting that holds each tier's replica count. */
 export const COUNT_PATHS: Readonly<Record<Tier, string>> = {
   web: 'web.replicas',
   edge: 'edge.replicas',
   redis: 'redis.replicas',
   sentinel: 'redis.sentinels',
+  reader: 'readers.replicas',
 };
 
-/** The smallest counts that survive the loss of one process. */
-export const MIN_COUNTS: Counts = { web: 2, edge: 2, redis: 2, sentinel: 3 };
+/** The smallest counts that survive the loss of one process. Readers are optional. */
+export const MIN_COUNTS: Counts = { web: 2, edge: 2, redis: 2, sentinel: 3, reader: 0 };
 
 /** The maximum size of each tier. Locally, the stack's port range is the constraint. */
 export const MAX_COUNTS: Readonly<Record<Platform, Counts>> = {
-  local: { web: 22, edge: 5, redis: 9, sentinel: 9 },
-  kubernetes: { web: 100, edge: 100, redis: 9, sentinel: 9 },
+  local: { web: 22, edge: 5, redis: 9, sentinel: 9, reader: MAX_READERS },
+  kubernetes: { web: 100, edge: 100, redis: 9, sentinel: 9, reader: MAX_READERS },
 };
 
 const MYSQL_MEMBERS = 3;
 
-const WHY_NOT_FEWER: Readonly<Record<Tier, string>> = {
+const WHY_NOT_FEWER: Readonly<Partial<Record<Tier, string>>> = {
   web: 'with fewer than 2 Koa processes, requests fail while one restarts',
   edge: 'with fewer than 2 nginx, the API is unreachable while one restarts',
   redis: 'with fewer than 2 Redis servers, one failure sends every read to MySQL',
@@ -70,6 +76,7 @@ export const COUNT_SETTINGS = {
 interface Settings {
   readonly web: { readonly replicas: number };
   readonly edge: { readonly replicas: number };
+  readonly readers: { readonly replicas: number };
   readonly redis: {
     readonly layer: keyof typeof CACHE_LAYERS;
     readonly replicas: number;
@@ -78,17 +85,19 @@ interface Settings {
 }
 
 /** Returns the configured size of each tier. */
-export const countsOf = ({ web, edge, redis }: Settings): Counts => ({
+export const countsOf = ({ web, edge, redis, readers }: Settings): Counts => ({
   web: web.replicas,
   edge: edge.replicas,
   redis: redis.replicas === 0 ? CACHE_LAYERS[redis.layer] : redis.replicas,
   sentinel: redis.layer === 'sentinel' ? redis.sentinels : 0,
+  reader: readers.replicas,
 });
 
 /**
  * Returns why a count is invalid, as a phrase such as "is too many", or undefined if it is valid.
  */
 function whyRefused(tier: Tier, count: number, platform: Platform): string | undefined {
+  if (count < 0) return 'is negative';
   if (count < MIN_COUNTS[tier]) return `is not highly available: ${WHY_NOT_FEWER[tier]}`;
   const max = MAX_COUNTS[platform][tier];
   if (count <= max) return undefined;
@@ -111,6 +120,7 @@ const SYNONYMS = new Map([
   ['nginx', 'edge'],
   ['koa', 'web'],
   ['sentinels', 'sentinel'],
+  ['readers', 'reader'],
   ['shard', 'shards'],
 ]);
 
@@ -149,10 +159,6 @@ export function parseCounts(
         `mysql=${count} is not supported: MySQL always has ${MYSQL_MEMBERS} members. Fewer cannot fail over without losing writes, and adding members is not implemented.`,
       );
     }
-    if (/^readers?$/.test(name))
-      throw new UsageError(
-        `Cannot scale readers with this command. Set readers.replicas: ${count}, and apply the settings.`,
-      );
     if (!isScalable(name)) throw unknownTier(name);
     const why =
       name === 'shards' ? whyNoShards(count, platform) : whyRefused(name, count, platform);

@@ -38,11 +38,16 @@ interface Settings {
   readonly gateway: { readonly replicas: number };
 }
 
+export const READER_ACCOUNT: AccountDeclaration = {
+  name: READER_USER,
+  role: 'cdc',
+  databases: [],
+  shard: 0,
+};
+
 /** The accounts that the settings declare, and that of the readers. */
 export const declaredAccounts = ({ accounts, readers }: Settings): readonly AccountDeclaration[] =>
-  readers.replicas === 0
-    ? accounts
-    : [...accounts, { name: READER_USER, role: 'cdc', databases: [], shard: 0 }];
+  readers.replicas === 0 ? accounts : [...accounts, READER_ACCOUNT];
 
 export function* readerViolations(settings: Settings, platform: Platform): Generator<Violation> {
   const { replicas, bufferPoolMiB, resources } = settings.readers;

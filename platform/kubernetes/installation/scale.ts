@@ -17,7 +17,7 @@ import {
 } from '../../../operator/kubernetes/workloads/counts.ts';
 import type { ObservedTier, Replica, Tiers } from '../../maintenance/scale/tiers.ts';
 import { listPods } from '../access/in-pods.ts';
-import { has, isEnding } from '../objects.ts';
+import { componentOf, has, isEnding } from '../objects.ts';
 
 /** How long a pod may be unschedulable before scaling fails. */
 const SCHEDULING_MS = 60_000;
@@ -28,7 +28,7 @@ export const resourceOf = (tier: Tier): 'deployments' | 'statefulSets' =>
   SCALED[tier] === 'deployment' ? 'deployments' : 'statefulSets';
 
 /**
- * Scales the API, nginx, Redis and Sentinel workloads by setting their replica counts, like
+ * Scales the API, nginx, Redis, Sentinel and reader workloads by setting their replica counts, like
  * `kubectl scale`. This code does not reconfigure the clients of those workloads; the operator and
  * the pods' lifecycle hooks do.
  */
@@ -61,10 +61,17 @@ export const kubernetesTiers = (kube: Kube): Tiers => ({
   },
 });
 
+/** Only the manifests have the readers' volume size, NetworkPolicies and account. */
+const noReaders = (): Problem =>
+  new Problem(
+    'Cannot scale reader: this installation has no StatefulSet for readers. Set readers.replicas to 1 or more, and apply the settings first.',
+    { code: 'OPERATION_REFUSED' },
+  );
+
 async function check(kube: Kube, counts: Partial<Counts>): Promise<void> {
   for (const tier of TIERS.filter((one) => one in counts)) {
     const workload = await kube.find(resourceOf(tier), tier);
-    if (workload === undefined) throw needsApi('holdfast scale');
+    if (workload === undefined) throw tier === 'reader' ? noReaders() : needsApi('holdfast scale');
     if (workload.metadata.annotations?.[ANNOTATIONS.initialReplicas] !== '0') continue;
     throw new Problem(
       'Cannot scale sentinel: this Redis topology has no Sentinels. Set redis.layer to sentinel first.',
@@ -79,6 +86,7 @@ async function observe(kube: Kube, tier: Tier): Promise<ObservedTier> {
   // at most nine.
   const replicas = (await listPods(kube, tier)).map(replicaOf);
   const count = replicasOf(workload);
+  if (tier === 'reader') return { count, replicas, isOrdered: true };
   if (tier === 'redis' || tier === 'sentinel')
     return { count, replicas, isOrdered: true, pending: await pendingOperator(kube, tier, count) };
   const isRolling = workload.status.updatedReplicas !== workload.status.replicas;
@@ -94,7 +102,8 @@ async function observe(kube: Kube, tier: Tier): Promise<ObservedTier> {
 function replicaOf(pod: Pod): Replica {
   const own = { name: pod.metadata.name, node: pod.spec.nodeName };
   if (isEnding(pod)) return { ...own, state: 'stopping' };
-  if (has(pod, 'Ready')) return { ...own, state: 'ready' };
+  const isRunningReader = componentOf(pod) === 'reader' && pod.status.phase === 'Running';
+  if (has(pod, 'Ready') || isRunningReader) return { ...own, state: 'ready' };
   const verdict = pod.status.conditions?.find(({ reason }) => reason === 'Unschedulable');
   const since = new Date(verdict?.lastTransitionTime ?? Date.now()).getTime();
   if (Date.now() - since < SCHEDULING_MS) return { ...own, state: 'starting' };

@@ -34,8 +34,8 @@ export interface Topology {
 /** The configuration of a local stack. */
 export interface LocalConfig extends Topology, Loaded {
   /**
-   * The number of processes in each tier, including overrides by `holdfast scale`. All are 0 with
-   * `databaseOnly`.
+   * The number of processes in each tier, including overrides by `holdfast scale`. With
+   * `databaseOnly`, there are only readers.
    */
   readonly counts: Counts;
   /** The number of processes in each tier according to the settings, ignoring `holdfast scale`. */
@@ -50,7 +50,7 @@ export interface LocalConfig extends Topology, Loaded {
   readonly shard?: { readonly number: number; readonly installation: Loaded['settings'] };
 }
 
-export const NO_API: Counts = { web: 0, edge: 0, redis: 0, sentinel: 0 };
+export const NO_API: Counts = { web: 0, edge: 0, redis: 0, sentinel: 0, reader: 0 };
 
 /**
  * Matches a leading home directory. We expand it ourselves, because no shell does so in a settings
@@ -92,7 +92,8 @@ export function loadLocalConfig(sources: Sources = {}): LocalConfig {
   const loaded = loadSettings('local', sources);
   const { local, redis, backup } = loaded.settings;
   const warnings = [...loaded.warnings];
-  const counts = loaded.settings.databaseOnly ? NO_API : countsOf(loaded.settings);
+  const all = countsOf(loaded.settings);
+  const counts = loaded.settings.databaseOnly ? { ...NO_API, reader: all.reader } : all;
   return {
     ...loaded,
     sources,

@@ -1,11 +1,18 @@
 import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Counts, Tier } from '../../../common/config/sections/counts.ts';
+import { scalesApi, type Counts, type Tier } from '../../../common/config/sections/counts.ts';
+import { READER_ACCOUNT } from '../../../common/config/sections/readers.ts';
 import { needsApi } from '../../../common/deployment/database-only.ts';
 import { Problem } from '../../../common/errors/problem.ts';
+import { accountKey } from '../../../common/mysql/database-names.ts';
 import { handOver, reconcileSentinels } from '../../../common/servers/redis/sentinel-group.ts';
+import { requestFor } from '../../maintenance/databases/declared.ts';
+import { databases } from '../../maintenance/databases/operation.ts';
+import { runInline } from '../../maintenance/inline.ts';
+import type { Installation } from '../../maintenance/installation.ts';
 import type { Replica, Tiers } from '../../maintenance/scale/tiers.ts';
 import type { ProcessKind } from '../../status/process.ts';
+import { fileStore } from '../databases/store.ts';
 import { publishRedisAddresses } from '../redis/addresses.ts';
 import { currentMaster } from '../redis/client.ts';
 import { localSentinels } from '../redis/group.ts';
@@ -14,7 +21,7 @@ import { STOP_ORDER, type ProcessSpec } from '../supervisor/spec.ts';
 import { readSecrets } from './data-directory.ts';
 import { requireFree } from './free-ports.ts';
 import type { Host } from './host.ts';
-import { allPorts, pathsIn } from './layout.ts';
+import { allPorts, pathsIn, readerPorts } from './layout.ts';
 import { storeCounts, validated, withCounts } from './scaled-counts.ts';
 import { stackSpecs } from './specs.ts';
 import type { StackDependencies } from './specs/dependencies.ts';
@@ -26,8 +33,8 @@ interface Scaling extends Pick<Host, 'supervisor' | 'signal'> {
   readonly report: Report;
 }
 
-const FIXED: readonly ProcessKind[] = ['mysql', 'sync', 'operator', 'backup', 'follower', 'reader'];
-const BACKENDS: readonly ProcessKind[] = ['redis', 'sentinel', 'web'];
+const FIXED: readonly ProcessKind[] = ['mysql', 'sync', 'operator', 'backup', 'follower'];
+const BACKENDS: readonly ProcessKind[] = ['redis', 'sentinel', 'web', 'reader'];
 /**
  * The client-facing process kinds: nginx, the gateway, and the virtual IP's keepalived and relay.
  */
@@ -54,7 +61,7 @@ const ofKind = (specs: readonly ProcessSpec[], kind: ProcessKind): readonly Proc
  * Scales the tiers of a local stack. New processes start before clients are routed to them, and
  * clients are routed away from old ones before those stop.
  */
-export const localTiers = (host: Host): Tiers => ({
+export const localTiers = (host: Host, installation: () => Installation): Tiers => ({
   check: (counts) => check(host, counts),
   observe: (tier) =>
     Promise.resolve({
@@ -76,13 +83,16 @@ export const localTiers = (host: Host): Tiers => ({
     for (const spec of added) supervisor.start(spec);
     return Promise.resolve();
   },
-  route: (report) => route(host.parts(), { ...host, report }),
+  route: (tier, report) =>
+    tier === 'reader'
+      ? settleReaders(host, installation(), report)
+      : route(host.parts(), { ...host, report }),
 });
 
 async function check(host: Host, counts: Partial<Counts>): Promise<void> {
   const parts = host.parts();
   const { settings, cacheLayer } = parts.config;
-  if (settings.databaseOnly) throw needsApi('holdfast scale');
+  if (settings.databaseOnly && scalesApi(counts)) throw needsApi('holdfast scale');
   if (counts.sentinel !== undefined && cacheLayer !== 'sentinel')
     throw new Problem(
       `This stack has no Sentinels, because redis.layer is ${cacheLayer}. Omit sentinel=${counts.sentinel}.`,
@@ -90,8 +100,9 @@ async function check(host: Host, counts: Partial<Counts>): Promise<void> {
     );
   const config = validated(withCounts(parts.config, counts));
   const added = without(stackSpecs({ ...parts, config }), host.supervisor.specs);
+  const { basePort, counts: wanted } = config;
   await requireFree(
-    allPorts(config.basePort, config.counts).filter(({ name }) =>
+    [...allPorts(basePort, wanted), ...readerPorts(basePort, wanted.reader)].filter(({ name }) =>
       // With a virtual IP, do not require a new nginx's port to be free. The stack already listens
       // on that port, to forward connections into the nginx's network namespace.
       added.some((spec) => spec.name === name && (spec.kind !== 'nginx' || !parts.network)),
@@ -109,6 +120,21 @@ function replicasOf({ supervisor: { processes } }: Host, tier: Tier): readonly R
     const reason = `${down.name} does not start. See npx holdfast logs ${down.name}.`;
     return { name, state: 'starting', failure: { reason, code: 'START_FAILED' } };
   });
+}
+
+/** Stops the surplus readers, and creates the account with which the others replicate. */
+async function settleReaders(
+  host: Host,
+  installation: Installation,
+  report: Report,
+): Promise<void> {
+  const surplus = without(host.supervisor.specs, stackSpecs(host.parts()));
+  await remove(ofKind(surplus, 'reader'), { ...host, report });
+  if (host.parts().config.counts.reader === 0) return;
+  if ((await fileStore(host.dataDir).read(accountKey(READER_ACCOUNT.name))) !== undefined) return;
+  if ((await host.status()).operator?.site?.role === 'standby') return;
+  const context = { installation, report: () => {}, signal: host.signal };
+  report(await runInline(databases, requestFor([READER_ACCOUNT]), context));
 }
 
 /** Routes all clients to the configured processes, and removes the surplus processes. */

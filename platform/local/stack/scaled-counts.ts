@@ -85,13 +85,15 @@ export function withScaledCounts(config: LocalConfig, dataDir: string): LocalCon
  */
 export function storeCounts(config: LocalConfig, dataDir: string): void {
   const { counts, configuredCounts, settings } = config;
-  // Leave `scale.json` unchanged while the API is disabled, so that the stored process counts apply
-  // again when the API is re-enabled.
-  if (settings.databaseOnly) return;
   const { scale: path } = pathsIn(dataDir);
-  const entries = TIERS.filter((tier) => counts[tier] !== configuredCounts[tier]).map(
-    (tier) => [tier, { count: counts[tier], setting: configuredCounts[tier] }] as const,
-  );
+  // Keep the API's stored counts while it is disabled, so that they apply when it is re-enabled.
+  const stored = settings.databaseOnly ? readStored(path) : undefined;
+  const entries = [
+    ...Object.entries(isTree(stored) ? stored : {}).filter(([tier]) => tier !== 'reader'),
+    ...TIERS.filter((tier) => counts[tier] !== configuredCounts[tier]).map(
+      (tier) => [tier, { count: counts[tier], setting: configuredCounts[tier] }] as const,
+    ),
+  ];
   try {
     if (entries.length === 0) return rmSync(path, { force: true });
     writeJson(path, Object.fromEntries(entries));

@@ -327,16 +327,19 @@ export class Stack {
   }
 
   /**
-   * Scales each tier to its configured process count.
+   * Scales each tier to its configured process count. The readers are left to the rollout, so that a
+   * new one starts with the new settings.
    * @returns whether any count changed
    */
   async #scaleTo({ counts, configuredCounts }: LocalConfig, report: Report): Promise<boolean> {
-    const tiers = TIERS.filter((tier) => counts[tier] !== this.#running.parts.config.counts[tier]);
+    const old = this.#running.parts.config;
+    const tiers = TIERS.filter((tier) => tier !== 'reader' && counts[tier] !== old.counts[tier]);
     if (tiers.length === 0) return false;
     const changed = Object.fromEntries(tiers.map((tier) => [tier, counts[tier]]));
     await runInline(scale, { kind: 'scale', counts: changed }, this.#inline('scale', report));
     const { parts } = this.#running;
-    this.#parts = { ...parts, config: { ...parts.config, configuredCounts } };
+    const applied = { ...configuredCounts, reader: old.configuredCounts.reader };
+    this.#parts = { ...parts, config: { ...parts.config, configuredCounts: applied } };
     storeCounts(this.#parts.config, this.dataDir);
     return true;
   }

@@ -48,7 +48,7 @@ export type ScaleAction = {
  * The order in which tiers are scaled. nginx (edge) precedes Koa (web), because scaling Koa makes
  * keep-alive clients reconnect, which spreads them over the new nginx replicas.
  */
-const ORDER: readonly Tier[] = ['edge', 'web', 'redis', 'sentinel'];
+const ORDER: readonly Tier[] = ['edge', 'web', 'redis', 'sentinel', 'reader'];
 
 export const currentTier = ({ counts }: ScaleRequest, checkpoint: Checkpoint): Tier | undefined =>
   ORDER.find((tier) => counts[tier] !== undefined && checkpoint[tier]?.isFinished !== true);

@@ -9,7 +9,10 @@ import {
   type ScaleRequest,
 } from './next.ts';
 
-/** Changes the number of Koa, nginx, Redis and Sentinel processes. It needs no MySQL primary. */
+/**
+ * Changes the number of Koa, nginx, Redis, Sentinel and reader processes. It needs no MySQL primary,
+ * except to create the account of a local stack's readers.
+ */
 export const scale: Operation<ScaleRequest, Observed, ScaleAction, Checkpoint> = {
   timeoutMs: 300_000,
   next,
@@ -28,7 +31,7 @@ export const scale: Operation<ScaleRequest, Observed, ScaleAction, Checkpoint> =
       // change would start new operations forever.
       await tiers.settings?.acknowledge(tier, desired.counts[tier] ?? progress.before);
     } else if (action.kind === 'route') {
-      await tiers.route?.(report);
+      await tiers.route?.(tier, report);
     } else if (action.kind === 'set') {
       const expected = [...new Set(checkpoint[tier]?.expected).add(action.count)];
       await save({ [tier]: { ...progress, expected } });

@@ -10,6 +10,7 @@ export interface Refusal {
 /** A process or a pod. */
 export interface Replica {
   readonly name: string;
+  /** A reader is ready once it runs, because its clone can outlast the operation. */
   readonly state: 'starting' | 'ready' | 'stopping';
   /** The Kubernetes node. Undefined on a local stack, and until the pod is scheduled. */
   readonly node?: string | undefined;
@@ -56,7 +57,7 @@ export interface Tiers {
    * After scaling down, routes clients to the remaining replicas, and stops the surplus replicas.
    * Absent if the platform does both automatically.
    */
-  readonly route?: (report: (text: string) => void) => Promise<void>;
+  readonly route?: (tier: Tier, report: (text: string) => void) => Promise<void>;
   /**
    * Detects changes to the replica counts in the settings. Absent on a platform where settings
    * change only through a command.
