@@ -19,12 +19,14 @@ export const readerSettingsOf = ({ mysql, readers }: Settings): ReaderSettings =
   bufferPoolMiB: readers.bufferPoolMiB,
 });
 
-/** The response of a reader's `/status`. */
+/** The response of a reader's `/status`, which also has its recent `events`. */
 export interface ReaderView {
   /** Whether it gets new connections. */
   readonly isServing: boolean;
   /** Includes the configured delay. Null while it does not replicate. */
   readonly lagSeconds: number | null;
+  /** Set while the lag far exceeds the delay. */
+  readonly isBehind?: true;
   /** What is wrong, phrased to follow the reader's name. */
   readonly problem?: string;
 }

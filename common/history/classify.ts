@@ -6,6 +6,7 @@ const LAYER_OF: ReadonlyMap<string, Layer> = new Map([
   ['sync', 'mysql'],
   ['operator', 'operator'],
   ['gateway', 'gateway'],
+  ['reader', 'reader'],
   ['redis', 'redis'],
   ['sentinel', 'redis'],
   ['web', 'web'],

@@ -25,7 +25,7 @@ export class Collector {
   }
 
   /**
-   * Records the `events` in the status of the backup process or of a keepalived agent. Never rejects.
+   * Records the `events` in the status of a backup process, reader or keepalived agent. Never rejects.
    * @param process the process for the events that name none
    */
   async takeStatus(process: string, status: Promise<unknown>): Promise<void> {

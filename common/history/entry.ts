@@ -3,6 +3,7 @@ export const LAYERS = [
   'mysql',
   'operator',
   'gateway',
+  'reader',
   'redis',
   'web',
   'nginx',

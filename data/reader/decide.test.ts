@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { decide } from './decide.ts';
+import { decide, isBehind } from './decide.ts';
 
 const failure = fc.constantFrom(
   undefined,
@@ -49,3 +49,10 @@ test(
     if (seen.receiverError?.errno !== 1062) assert.doesNotMatch(reason, /private/);
   }),
 );
+
+test('a reader is behind when it lags by over 15 minutes beyond its delay', () => {
+  assert.deepEqual(
+    [isBehind(901, 0), isBehind(4500, 3600), isBehind(null, 0)],
+    [true, false, false],
+  );
+});

@@ -80,3 +80,7 @@ export function decide(seen: Observation): Decision {
   const remedy = seen.receiverError?.errno === ER_ACCESS_DENIED ? ROTATE : '';
   return { kind, reason: `does not receive transactions from the gateway: ${cause}${remedy}` };
 }
+
+/** Whether the lag deserves a warning. The threshold is that of the alert HoldfastReaderBehind. */
+export const isBehind = (lagSeconds: number | null, delaySeconds: number): boolean =>
+  (lagSeconds ?? 0) > delaySeconds + 15 * 60;

@@ -5,7 +5,8 @@ import { READER_USER } from '../../common/names.ts';
 import { memberDirectory } from '../../common/servers/mysql/files.ts';
 import type { Cluster, Comparison } from './cluster.ts';
 import { passwordOf, type ReaderConfig } from './config.ts';
-import { decide, type Decision, type Observation } from './decide.ts';
+import { decide, isBehind, type Decision, type Observation } from './decide.ts';
+import type { ReaderEventCode } from './events.ts';
 import { readReplication, readTransactions, reconnect, startReplication } from './replication.ts';
 import type { Server } from './server.ts';
 import { outdatedBy, readVintage, type Vintage } from './vintage.ts';
@@ -19,8 +20,13 @@ const HUNG_MS = 60_000;
 export interface Following {
   readonly config: ReaderConfig;
   readonly cluster: Cluster;
-  readonly show: (view: ReaderView) => void;
+  readonly show: (code: ReaderEventCode, view: ReaderView) => void;
   readonly signal: AbortSignal;
+}
+
+function codeOf({ isAcknowledged }: Observation, { kind, reason }: Decision): ReaderEventCode {
+  if (kind === 'hold') return isAcknowledged === false ? 'READER_DIVERGED' : 'READER_STARTING';
+  return reason === undefined ? 'READER_SERVING' : 'READER_STALE';
 }
 
 /** Keeps one run of a reader's mysqld replicating. */
@@ -54,7 +60,7 @@ export class Follower {
    * @throws Error if mysqld exits or hangs, or the signal's reason
    */
   async run(): Promise<string> {
-    const { show } = this.#options;
+    const { show, config } = this.#options;
     const signal = AbortSignal.any([this.#options.signal, this.#server.exited]);
     for (let respondedAt = performance.now(); ;) {
       try {
@@ -63,13 +69,19 @@ export class Follower {
         if (decision.kind === 'reseed') return decision.reason;
         await this.#act(decision);
         const { reason: problem } = decision;
-        show({ isServing: this.#isOpen, lagSeconds: seen.lagSeconds, ...(problem && { problem }) });
+        const { lagSeconds } = seen;
+        show(codeOf(seen, decision), {
+          isServing: this.#isOpen,
+          lagSeconds,
+          ...(isBehind(lagSeconds, config.settings.delaySeconds) && { isBehind: true }),
+          ...(problem && { problem }),
+        });
         respondedAt = performance.now();
       } catch (cause) {
         signal.throwIfAborted();
         if (performance.now() - respondedAt > HUNG_MS) throw new Error('mysqld hung', { cause });
         const problem = `does not respond: ${(cause as Error).message}`;
-        show({ isServing: false, lagSeconds: null, problem });
+        show('READER_DOWN', { isServing: false, lagSeconds: null, problem });
       }
       await sleep(POLL_MS, undefined, { signal }).catch(() => signal.throwIfAborted());
     }

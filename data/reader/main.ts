@@ -7,12 +7,14 @@
  * - seed.ts: clones a replica, which cluster.ts chooses and checks
  * - server.ts, files.ts: start mysqld
  * - follow.ts: observes its replication, and acts on what decide.ts returns
+ * - events.ts: its changes of state, which the history collects from `/status`
  */
 
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { ConfigError } from '../../common/config/environment.ts';
 import type { ReaderView } from '../../common/config/reader-api.ts';
+import type { SourceEvent } from '../../common/history/classify.ts';
 import { createLog } from '../../common/log.ts';
 import { LOOPBACK } from '../../common/names.ts';
 import { providedMysql } from '../../common/servers/programs/installed.ts';
@@ -25,6 +27,7 @@ import {
 import { printable } from '../../common/terminal/printable.ts';
 import { Cluster } from './cluster.ts';
 import { readerConfig, type ReaderConfig } from './config.ts';
+import { withEvent, type ReaderEventCode } from './events.ts';
 import { readerMetrics } from './metrics.ts';
 import { runReader } from './reader.ts';
 import { gatewayCaFile } from './replication.ts';
@@ -42,17 +45,19 @@ async function main(config: ReaderConfig): Promise<void> {
   writeFileSync(gatewayCaFile(config), config.gatewayCa);
 
   let view: ReaderView = { isServing: false, lagSeconds: null, problem: 'is starting' };
+  let events: readonly SourceEvent[] = [];
   const shared = new SharedPort({ host: LOOPBACK, port: sharedPort }, { host, port });
-  const show = ({ problem, ...now }: ReaderView): void => {
+  const show = (code: ReaderEventCode, { problem, ...now }: ReaderView): void => {
     if (problem !== view.problem) log.info({}, `${name} ${problem ?? 'is serving'}`);
     view = { ...now, ...(problem !== undefined && { problem: printable(problem) }) };
+    events = withEvent(events, code, `${name} ${view.problem ?? 'is serving'}`);
     if (sharedPort !== 0) void shared.setOpen(view.isServing);
   };
   const metrics = readerMetrics(() => view);
   const status = statusServer({
     '/healthz': probeRoute(),
     '/readyz': probeRoute(() => (view.isServing ? undefined : `${name} ${view.problem}`)),
-    '/status': jsonRoute(() => view),
+    '/status': jsonRoute(() => ({ ...view, events })),
     '/metrics': metricsRoute(() => metrics.metrics()),
   });
   await once(status.listen(config.statusPort, host), 'listening');

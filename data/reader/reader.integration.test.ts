@@ -35,6 +35,13 @@ const shows = (problem: RegExp) =>
     problem.test((await stack.processNamed('reader-0')).problem ?? ''),
   );
 
+const records = (code: string, text: RegExp) =>
+  eventually(code, async () =>
+    JSON.parse(await holdfast('events --json')).events.some(
+      (event) => event.layer === 'reader' && event.code === code && text.test(event.text),
+    ),
+  );
+
 async function write(sql = `INSERT INTO item (id) VALUES (${(rows += 1)})`) {
   using session = await logIn(shop);
   await session.query(sql);
@@ -66,11 +73,12 @@ before(async () => {
 }, LIMIT);
 after(() => stack.discard());
 
-test('a reader is added by its setting, and serves an account read-only', LIMIT, async () => {
+test('a reader is added by holdfast scale, and serves an account read-only', LIMIT, async () => {
   const create = 'account create reports --role read-only --databases shop --readers';
   await assert.rejects(holdfast(create), /There are no readers/);
-  configure({ replicas: 1 });
-  await holdfast('reload');
+  assert.equal(await holdfast('scale'), 'reader=0');
+  assert.match(await holdfast('scale readers=1'), /holdfast_reader is ready[^]*^reader=1$/m);
+  assert.match(await holdfast('reload'), /All processes are up to date/);
   reports = await holdfast(create);
   await replicates();
   using session = await logIn(reports);
@@ -82,6 +90,7 @@ test('a reader is added by its setting, and serves an account read-only', LIMIT,
   await eventually('the lag in the status', async () =>
     /^reader-0 +reader +running .* \d\.0 s /m.test(await holdfast('status')),
   );
+  await records('READER_SERVING', /^reader-0 is serving$/);
 });
 
 test(
@@ -115,6 +124,7 @@ test(
     await write();
     process.kill(mysqldPid(), 'SIGKILL');
     await replicates();
+    await records('READER_DOWN', /^reader-0 does not respond/);
     stack.signal('reader-0', 'SIGKILL');
     await replicates();
     assert.equal(await onReader('SELECT @@server_uuid'), uuid);
@@ -125,6 +135,7 @@ test('a reader whose applier fails is seeded again', LIMIT, async () => {
   const uuid = await onReader('SELECT @@server_uuid');
   await tamper('DROP TABLE shop.item');
   await replicates();
+  await records('READER_RESEED', /^reader-0 failed to apply a transaction, with error 1146/);
   assert.notEqual(await onReader('SELECT @@server_uuid'), uuid);
 });
 
@@ -212,6 +223,7 @@ test(
     const gtid = `SET gtid_next = '${'a'.repeat(8)}-aaaa-aaaa-aaaa-${'a'.repeat(12)}:1'`;
     await tamper(gtid, 'INSERT INTO shop.item (id) VALUES (-1)', "SET gtid_next = 'AUTOMATIC'");
     await shows(/^has transactions that the primary lacks/);
+    await records('READER_DIVERGED', /^reader-0 has transactions/);
     await assert.rejects(logIn(reports), { code: 'ECONNREFUSED' });
     const [{ host, port }] = readersFrom(stack.config.basePort, 1);
     await assert.rejects(logIn(reports.replace(/@.*\//, `@${host}:${port}/`)), { errno: 3032 });
@@ -225,10 +237,18 @@ test(
   },
 );
 
-test('the last reader is removed by its setting', LIMIT, async () => {
-  const pid = mysqldPid();
-  configure({ replicas: 0 });
-  await holdfast('reload');
-  assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' });
-  await stack.healthy();
-});
+test(
+  'readers are removed by holdfast scale, and added and removed by their setting',
+  LIMIT,
+  async () => {
+    const pid = mysqldPid();
+    await holdfast('scale reader=0');
+    assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' });
+    for (const replicas of [2, 0]) {
+      configure({ replicas });
+      await holdfast('reload');
+      assert.equal(await holdfast('scale'), `reader=${replicas}`);
+    }
+    await stack.healthy();
+  },
+);

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { memberDirectory } from '../../common/servers/mysql/files.ts';
 import type { Program } from '../../common/system/run.ts';
+import type { ReaderEventCode } from './events.ts';
 import { Follower, type Following } from './follow.ts';
 import { seed } from './seed.ts';
 import { startServer } from './server.ts';
@@ -21,21 +22,26 @@ const RESTART_MS = 1000;
 export async function runReader(mysqld: Program, options: Following): Promise<void> {
   const { config, cluster, show, signal } = options;
   const directory = memberDirectory(config.directory);
-  const showDown = (problem: string): void => show({ isServing: false, lagSeconds: null, problem });
+  const showDown = (code: ReaderEventCode, problem: string): void =>
+    show(code, { isServing: false, lagSeconds: null, problem });
   const pause = (ms: number): Promise<void> => sleep(ms, undefined, { signal });
   /** Why the reader needs a clone. */
   let need = existsSync(directory.data) ? undefined : 'has no data yet';
   let [failures, clones, clonedAt] = [0, 0, 0];
 
   async function clone(reason: string): Promise<void> {
-    const report = (text: string): void => showDown(`${reason}, and is being seeded: ${text}`);
+    const report = (text: string): void =>
+      showDown('READER_SEEDING', `${reason}, and is being seeded: ${text}`);
     if (performance.now() - clonedAt > CLONE_PAUSE_MS.longest) clones = 0;
     try {
       report('waiting');
       await seed({ mysqld, directory, cluster, report, signal });
       [need, failures] = [undefined, 0];
     } catch (error) {
-      showDown(`${reason}, and seeding it failed: ${(error as Error).message}`);
+      showDown(
+        'READER_SEED_FAILED',
+        `${reason}, and seeding it failed: ${(error as Error).message}`,
+      );
       await pause(backoffMs(clones));
     }
     [clones, clonedAt] = [clones + 1, performance.now()];
@@ -48,14 +54,15 @@ export async function runReader(mysqld: Program, options: Following): Promise<vo
       await using server = await startServer({ mysqld, directory }, config, signal);
       follower = new Follower(server, options);
       need = await follower.run();
-      showDown(need);
+      showDown('READER_RESEED', `${need}, and needs a re-seed`);
     } catch (error) {
       signal.throwIfAborted();
       const { message } = error as Error;
       failures = performance.now() - startedAt > STABLE_MS ? 1 : failures + 1;
       // The data is deleted only when the cluster is known to have all of it.
       if (failures >= MAX_FAILURES && follower?.isAcknowledged) need = `keeps failing (${message})`;
-      showDown(need ?? `is restarting, because ${message}`);
+      if (need === undefined) showDown('READER_DOWN', `is restarting, because ${message}`);
+      else showDown('READER_RESEED', `${need}, and needs a re-seed`);
     }
     const isRecent = performance.now() - clonedAt < CLONE_PAUSE_MS.longest;
     await pause(need !== undefined && isRecent ? backoffMs(clones) : RESTART_MS);

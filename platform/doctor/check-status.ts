@@ -126,13 +126,19 @@ export const checkProcesses = ({ processes }: StatusView): readonly Finding[] =>
     `All ${processes.length} processes run.`,
   );
 
-/** Reports a member that cannot start, or another process that fails its self-test. */
+/** The check and the guide for a problem of each kind of process. The others have self-tests. */
+const GUIDES: Partial<Record<TableRow['kind'], readonly [check: string, guide: string]>> = {
+  mysql: ['mysql', 'repair.md'],
+  reader: ['readers', 'readers.md#repairs'],
+};
+
+/** Reports a member that cannot start, an unhealthy reader, or a failed self-test. */
 function checkProblem(row: TableRow): readonly Finding[] {
   const { name, kind, problem, inService } = row;
   if (problem === undefined && inService !== false) return [];
   const cause = sentence(processProblem(row) ?? name);
-  const [check, guide] = kind === 'mysql' ? ['mysql', 'repair'] : ['self-test', 'troubleshooting'];
-  return [error(check, cause, `Read npx holdfast logs ${name}, and see docs/guides/${guide}.md.`)];
+  const [check, guide] = GUIDES[kind] ?? ['self-test', 'troubleshooting.md'];
+  return [error(check, cause, `Read npx holdfast logs ${name}, and see docs/guides/${guide}.`)];
 }
 
 export const checkStatus = (status: StatusView): readonly Finding[] => [

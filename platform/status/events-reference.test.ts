@@ -6,6 +6,7 @@ import { LAYERS } from '../../common/history/entry.ts';
 import { KEPT } from '../../common/history/retention.ts';
 import { VIRTUAL_IP_EVENTS } from '../../common/servers/keepalived/status.ts';
 import { BACKUP_EVENTS } from '../../data/backup/events.ts';
+import { READER_EVENTS } from '../../data/reader/events.ts';
 import { EVENT_CODES } from '../../operator/event-codes.ts';
 import { CODE_LABEL } from '../../operator/kubernetes/events/events.ts';
 import { SUPERVISOR_EVENTS } from '../local/supervisor/events.ts';
@@ -46,7 +47,7 @@ $ npx holdfast events --since 12h --failovers
 \`\`\`
 
 Without \`--failovers\`, it also lists the operator's steps, restarts of processes and pods, changes of the Redis master,
-the virtual IP and the backups. It covers all shards, unless you pass \`--shard\`.
+the virtual IP, the readers and the backups. It covers all shards, unless you pass \`--shard\`.
 
 ## --since
 
@@ -107,7 +108,7 @@ A session counts once, even if it is idle through several failovers. A client th
   crash loop displaces only its own entries. From the fifth similar event within 30 minutes, one entry counts the rest. Long texts are shortened.
 - A failover never waits for the history. Its entry is written as soon as the new primary accepts writes. Other events are written
   within about a second, or five on Kubernetes, and are lost if their writer is killed first.
-- Redis, the backup process and the virtual IP are polled every five seconds. A change of the Redis master has the time of that poll.
+- Redis, the readers, the backup process and the virtual IP are polled every five seconds. A change of the Redis master has the time of that poll.
 - On Kubernetes, maintenance operations appear only through their pods and switchovers, and the keepalived pods only through the virtual IP's events.
 
 The last 100 events are also in \`events\` of \`holdfast status --json\`. There, an operator's event has the first \`member\` that it names, and the
@@ -131,6 +132,12 @@ ${tableOf(eventsOf('warning'))}
 The status has these in \`backup.events\`.
 
 ${tableOf(BACKUP_EVENTS)}
+
+## Events of the readers
+
+If a reader's own process exits or hangs, that is an event of the supervisor or of its pod.
+
+${tableOf(READER_EVENTS)}
 
 ## Events of the virtual IP
 

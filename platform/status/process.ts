@@ -51,6 +51,8 @@ export interface ProcessView extends ProcessStatus {
   readonly role: string | null;
   /** A replica's replication lag; null for all others, and when it is not known. */
   readonly lagSeconds: number | null;
+  /** Set for a reader whose lag far exceeds its delay. */
+  readonly isBehind?: true;
 }
 
 /** A row of the status table: a local process or a pod. */

@@ -1,7 +1,7 @@
 import type { ReaderView } from '../../common/config/reader-api.ts';
 import type { ProcessView } from './process.ts';
 
-export type ReaderFields = Pick<ProcessView, 'lagSeconds' | 'problem'>;
+export type ReaderFields = Pick<ProcessView, 'lagSeconds' | 'isBehind' | 'problem'>;
 
 /**
  * The fields of a reader's row in the status.
@@ -9,6 +9,6 @@ export type ReaderFields = Pick<ProcessView, 'lagSeconds' | 'problem'>;
  */
 export function readerFields(view: ReaderView | undefined): ReaderFields {
   if (view === undefined) return { lagSeconds: null, problem: 'does not respond' };
-  const { lagSeconds, problem } = view;
-  return { lagSeconds, ...(problem !== undefined && { problem }) };
+  const { lagSeconds, isBehind, problem } = view;
+  return { lagSeconds, ...(isBehind && { isBehind }), ...(problem !== undefined && { problem }) };
 }

@@ -34,13 +34,27 @@ const keylessWarnings = (
 /** A standby with this much lag is worth a warning, in seconds. */
 const SITE_LAG_SECONDS = 30;
 
-/** A standby reports its own trouble in its situation. */
 function siteWarnings(site: OperatorView['site']): readonly Warning[] {
-  if (site?.role !== 'active' || (site.lagSeconds ?? Infinity) < SITE_LAG_SECONDS) return [];
+  if (site === undefined || (site.lagSeconds ?? Infinity) < SITE_LAG_SECONDS) return [];
+  if (site.role === 'standby') {
+    // Its situation says why the lag is unknown.
+    if (site.lagSeconds === null) return [];
+    const reason = `This standby site lags ${Math.round(site.lagSeconds)} s behind ${site.peer}.`;
+    return [{ reason, remedy: "Check the link's bandwidth, and the members' CPUs and disks." }];
+  }
   const state = site.problem === null ? 'lags' : `is unreachable (${site.problem})`;
   const remedy = 'Run npx holdfast status there. If it is gone, run npx holdfast site remove here.';
   return [{ reason: `The standby site at ${site.peer} ${state}.`, remedy }];
 }
+
+const readerWarnings = ({ processes }: StatusView): readonly Warning[] =>
+  processes
+    .filter(({ isBehind }) => isBehind)
+    .map(({ name, lagSeconds }) => ({
+      reason: `${name} lags by ${lagSeconds} s.`,
+      remedy:
+        'Look in its SHOW PROCESSLIST for a report that blocks replication, and check its free disk space.',
+    }));
 
 /** Returns the warnings of all shards, by the ID of the doctor's check. */
 export function warningsOf(status: StatusView): Readonly<Record<string, readonly Warning[]>> {
@@ -63,6 +77,7 @@ export function warningsOf(status: StatusView): Readonly<Record<string, readonly
         keylessWarnings(keylessTables, ` on shard ${shard}`),
       ),
     ],
+    readers: readerWarnings(status),
     site: siteWarnings(operator?.site),
     events: [operator, ...shards].some((one) => one?.eventsHeld === true) ? [HELD_EVENTS] : [],
   };

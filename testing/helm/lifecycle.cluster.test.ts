@@ -84,6 +84,7 @@ describe('a Helm release', NEEDS_HELM, () => {
         .map(({ metadata }) => metadata.uid);
     await release.waitFor('Degraded=False');
     const earlier = await pods();
+    await assert.rejects(release.holdfast('scale', 'reader=1'), /Set readers\.replicas/);
     await release.deploy('upgrade', { ...values, readers: { replicas: 1 } });
     await release.waitFor('Ready');
     assert.deepEqual(await pods(), earlier);
@@ -106,6 +107,9 @@ describe('a Helm release', NEEDS_HELM, () => {
     );
     await release.waitFor('Degraded=False');
     assert.match(await release.holdfast('status'), /^reader-0 +reader /m);
+    assert.match(await release.holdfast('events'), /reader-0 is serving/);
+    await release.holdfast('scale', 'reader=0');
+    assert.equal(await release.find('pods', 'reader-0'), undefined);
 
     await release.deploy('upgrade', values);
     await release.waitFor('Ready');

@@ -28,7 +28,10 @@ async function keepalivedPort(): Promise<number> {
   return Number(await readFile(join(mountPath, key), 'utf8').catch(() => '0'));
 }
 
-/** While this operator leads, records the events of the pods, Redis, the backups and the virtual IP. */
+/**
+ * While this operator leads, records the events of the pods, Redis, the backups, the readers and the
+ * virtual IP.
+ */
 export class LayerEvents {
   readonly #config: KubernetesConfig;
   readonly #parts: Dependencies;
@@ -83,6 +86,9 @@ export class LayerEvents {
       ...pods
         .all('backup')
         .flatMap(({ metadata, status }) => take(metadata.name, status?.podIP, PORTS.backup)),
+      ...pods
+        .all('reader')
+        .flatMap(({ metadata, status }) => take(metadata.name, status?.podIP, PORTS.readerStatus)),
       ...[...nodes].flatMap(([node, host]) => take(node ?? '', host, virtualIpPort)),
       collector.followRedis(
         pods.all('sentinel').map(

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { OperatorView } from '../../../operator/view.ts';
 import { operatorView } from '../../../testing/fixtures/views.ts';
-import { checkOperator } from '../../doctor/check-status.ts';
+import { checkOperator, checkStatus } from '../../doctor/check-status.ts';
 import { passes } from '../../doctor/finding.ts';
 import { reportLines } from '../../doctor/report.ts';
 import { checkMachine } from './judge-machine.ts';
@@ -91,4 +91,32 @@ test("for an unhealthy cluster, doctor reports the cause and the suggested fix f
     judged({ situation: 'healthy', paused: true }).join(),
     /^warning: .*holdfast resume/,
   );
+});
+
+test('doctor names an unhealthy reader and a lagging or diverged standby, with a remedy', () => {
+  const judged = (change: Partial<OperatorView>, ...readers: object[]): string => {
+    const operator = operatorView({ situation: 'healthy', ...change });
+    const processes = readers.map((row) => ({ name: 'reader-0', kind: 'reader', ...row }));
+    return checkStatus({ operator, processes, events: [] })
+      .filter(({ result }) => result !== 'ok')
+      .map(({ result, cause, remedy }) => `${result}: ${cause} ${remedy}`)
+      .join('\n');
+  };
+  assert.equal(judged({}, { lagSeconds: 3600 }), '');
+  assert.match(
+    judged({}, { lagSeconds: 3600, isBehind: true }),
+    /^warning: reader-0 .* 3600 s\. Look/,
+  );
+  assert.match(
+    judged({}, { problem: 'does not respond' }),
+    /^error: reader-0 .*readers\.md#repairs/,
+  );
+  const site = (role, lagSeconds) => ({
+    site: { role, peer: 'west:3306', lagSeconds, problem: null },
+  });
+  assert.equal(judged(site('standby', 2)), '');
+  assert.match(judged(site('standby', 45)), /^warning: .* 45 s behind west:3306\. Check the link/);
+  assert.match(judged(site('active', 45)), /^warning: .*west:3306 lags\. Run npx holdfast status/);
+  const decision = { kind: 'standby', situation: 'diverged', remedy: 'Run site rejoin' };
+  assert.equal(judged({ decision }), 'error: The cluster is diverged. Run site rejoin.');
 });

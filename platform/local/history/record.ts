@@ -4,17 +4,17 @@ import { COLLECT_MS, Collector } from '../../../common/history/collector.ts';
 import { historyFile } from '../../../common/history/file.ts';
 import { Recorder } from '../../../common/history/recorder.ts';
 import { LOOPBACK, REDIS_MASTER } from '../../../common/names.ts';
-import { fetchJson } from '../../../common/system/http.ts';
+import { fetchJsonFrom } from '../../../common/system/http.ts';
 import { keptConnection } from '../redis/client.ts';
 import { readSecrets } from '../stack/data-directory.ts';
-import { pathsIn } from '../stack/layout.ts';
+import { pathsIn, SYNC_PROXIES } from '../stack/layout.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 
 const TIMEOUT_MS = 1000;
 
 /**
- * Records the events of the supervisor, Redis, the backups and the virtual IP. The operator writes a
- * file of its own.
+ * Records the events of the supervisor, Redis, the backups, the readers and the virtual IP. The
+ * operator writes a file of its own.
  */
 export class StackHistory {
   readonly #dataDir: string;
@@ -78,10 +78,14 @@ export class StackHistory {
     };
     return (this.#polling ??= Promise.all([
       ...processes
-        .filter(({ kind, pid }) => pid !== null && (kind === 'backup' || kind === 'keepalived'))
-        .map(({ name, port }) =>
-          this.#collector.takeStatus(name, fetchJson(port, '/status', TIMEOUT_MS)),
-        ),
+        .filter(
+          ({ kind, pid }) => pid !== null && ['backup', 'keepalived', 'reader'].includes(kind),
+        )
+        .map(({ name, kind, port }) => {
+          const host = kind === 'reader' ? SYNC_PROXIES.host : LOOPBACK;
+          const status = fetchJsonFrom({ host, port }, '/status', TIMEOUT_MS);
+          return this.#collector.takeStatus(name, status);
+        }),
       this.#collector.followRedis(
         processes
           .filter(({ kind }) => kind === 'sentinel')
