@@ -104,6 +104,29 @@ for (const width of [1440, 390, 1200]) {
     await page.waitForSelector('#nginx-1[data-holds=true]');
     await page.waitForSelector('#nginx-2[title$="because it cannot reach the next layer"]');
     await assertNoOverlap(page, 'faults');
+
+    const readers = {
+      'reader-1': { problem: 'is starting' },
+      'reader-2': { lagSeconds: 3600, isBehind: true },
+    } as const;
+    const site = {
+      role: 'active',
+      peer: 'db.west.example.com:3306',
+      lagSeconds: 0.42,
+      problem: null,
+    } as const;
+    scene.show(
+      { ...DEFAULT, reader: 9 },
+      { rows: { 'reader-0': { lagSeconds: 1 }, ...readers }, site },
+    );
+    await page.waitForSelector('#site');
+    assert.deepEqual((await page.locator('#replicas li').allTextContents()).slice(0, 4), [
+      'writable site standby at db.west.example.com:3306, lag 0.4\u00a0s',
+      'reader-0 running, lag 1.0\u00a0s',
+      'reader-1 impaired',
+      'reader-2 behind, lag 3600.0\u00a0s',
+    ]);
+    await assertNoOverlap(page, 'replicas');
   });
 
   check(`nothing overlaps at ${width} px with 3 and 8 shards`, OPTIONS, async (context) => {

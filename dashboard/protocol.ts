@@ -53,6 +53,14 @@ export interface View {
   readonly headline: Headline;
   readonly notes?: readonly Note[];
   readonly parts: readonly Part[];
+  /** They have no cards, and get no faults. */
+  readonly readers?: readonly Part[];
+  /** Set if there is another site. `role` is that of this one, and the lag is the standby's. */
+  readonly site?: {
+    readonly role: 'active' | 'standby';
+    readonly peer?: string;
+    readonly lagSeconds: number | null;
+  };
   readonly virtualIp?: VirtualIp;
   readonly lastFailover?: Change | undefined;
   /** Set if there are several shards. */

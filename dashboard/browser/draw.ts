@@ -6,6 +6,7 @@ import { drawFlows } from './flows.ts';
 import { drawGateway } from './gateway.ts';
 import { arrangeCards } from './layout.ts';
 import type { Received } from './received.ts';
+import { drawReplicas } from './replicas.ts';
 import { drawShards } from './shard-tiles.ts';
 import { drawStatus } from './status.ts';
 import { drawTimeline } from './timeline.ts';
@@ -47,6 +48,7 @@ export function draw(got: Received, { now, sample, deafSince }: Frame): void {
   drawShards(got);
   arrangeCards(got);
   drawCards(got);
+  drawReplicas(got);
   drawVirtualIp(got);
   drawGateway(got);
   drawFlows(got, sample);

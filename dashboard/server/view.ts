@@ -24,6 +24,16 @@ function partOf({ row: rowName, ...card }: Card, { processes, operator }: Status
   };
 }
 
+const readersOf = (status: StatusView): readonly Part[] =>
+  status.processes
+    .filter(({ kind }) => kind === 'reader')
+    .map(({ name, isBehind }) => {
+      const part = partOf({ name, row: name }, status);
+      if (part.state !== 'running') return part;
+      if (part.problem !== undefined) return { ...part, state: 'impaired' };
+      return isBehind ? { ...part, state: 'behind', level: 'degraded' } : part;
+    });
+
 /** Replaces the names of pods with those of their cards, and omits nodes without an nginx. */
 function named({ address, holder, nodes }: VirtualIpView, cards: readonly Card[]): VirtualIp {
   const nameOf = (row: string | null) => cards.find((card) => card.row === row)?.name;
@@ -39,10 +49,14 @@ function named({ address, holder, nodes }: VirtualIpView, cards: readonly Card[]
 
 export function viewOf({ status, cards, isBypassed = false }: Observed): View {
   const { virtualIp, lastFailover, shards } = status;
+  const readers = readersOf(status);
+  const site = status.operator?.site;
   return {
     headline: headlineOf(status),
     notes: statusNotes(status).flat(),
     parts: cards.map((card) => partOf(card, status)),
+    ...(readers.length > 0 && { readers }),
+    ...(site && { site: { role: site.role, peer: site.peer, lagSeconds: site.lagSeconds } }),
     ...(virtualIp && { virtualIp: { ...named(virtualIp, cards), isBypassed } }),
     ...(lastFailover && { lastFailover: changeOf(lastFailover) }),
     ...(shards && {

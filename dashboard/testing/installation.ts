@@ -77,10 +77,23 @@ export async function openFakeInstallation(mode: Mode): Promise<FakeInstallation
   const first = (): Observed =>
     observed(
       { ...MYSQL_ONLY, nginx: 1, web: 1, redis: 1 },
-      { rows: { 'redis-0': { role } }, reason: REASON, status: { shards: shardsOf(2) } },
+      {
+        rows: { 'redis-0': { role } },
+        site: { role: 'active', peer: 'canary:3306', lagSeconds: 0, problem: null },
+        reason: REASON,
+        status: { shards: shardsOf(2) },
+      },
     );
   const second = (): Observed =>
-    observed(MYSQL_ONLY, { rows: { 'mysql-2': { problem: 'has a damaged canary' } } });
+    observed(
+      { ...MYSQL_ONLY, reader: 1 },
+      {
+        rows: {
+          'mysql-2': { problem: 'has a damaged canary' },
+          'reader-0': { problem: 'lacks a canary' },
+        },
+      },
+    );
   const program = join(import.meta.dirname, 'idle-thread.ts');
   const access = { operatorPort: 0, sqlPorts: {}, sqlPassword: '' };
   const load = { ...access, program, urls: ['unused'], token: '', patience: 1, directory: '' };

@@ -1,8 +1,11 @@
+import type { SiteView } from '../../operator/view.ts';
 import type { TableRow } from '../../platform/status/process.ts';
 import type { StatusView } from '../../platform/status/view.ts';
 import type { Observed } from '../server/platforms/platform.ts';
 
-export type Counts = Readonly<Record<'nginx' | 'web' | 'redis' | 'sentinel' | 'gateway', number>>;
+export type Counts = Readonly<
+  Record<'nginx' | 'web' | 'redis' | 'sentinel' | 'gateway', number> & { reader?: number }
+>;
 
 export const MYSQL_ONLY: Counts = { nginx: 0, web: 0, redis: 0, sentinel: 0, gateway: 0 };
 
@@ -16,6 +19,7 @@ export interface Changes {
   readonly rows?: Readonly<Record<string, Partial<TableRow>>>;
   readonly frozen?: readonly string[];
   readonly reason?: string;
+  readonly site?: SiteView;
   readonly status?: Partial<StatusView>;
 }
 
@@ -39,6 +43,7 @@ export function observed(counts: Counts, changes: Changes = {}): Observed {
     situation: 'healthy',
     decision: { situation: 'healthy', reason },
     expectedFailoverSeconds: 0.3,
+    ...(changes.site && { site: changes.site }),
     members: processes.flatMap(({ kind, name, role }) =>
       kind === 'mysql' ? [{ name, role: role ?? '' }] : [],
     ),
@@ -52,12 +57,14 @@ export function observed(counts: Counts, changes: Changes = {}): Observed {
       events: [],
       ...changes.status,
     },
-    cards: processes.map(({ name, kind }) => ({
-      name,
-      row: name,
-      fault: frozen.includes(name) ? 'frozen' : undefined,
-      clients: kind === 'nginx' ? 48 : undefined,
-    })),
+    cards: processes
+      .filter(({ kind }) => kind !== 'reader')
+      .map(({ name, kind }) => ({
+        name,
+        row: name,
+        fault: frozen.includes(name) ? 'frozen' : undefined,
+        clients: kind === 'nginx' ? 48 : undefined,
+      })),
   };
 }
 

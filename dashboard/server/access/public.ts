@@ -14,7 +14,8 @@ const NAME = /^[a-z]+(-[a-z\d]+){0,2}$/;
 /** A role, a state or another keyword of holdfast. */
 const WORD = /^[a-z]+(-[a-z]+){0,2}$/;
 const STATE = /^(not running|(operator paused, )?[a-z-]+(, (refused|waiting))?)$/;
-const CLUSTER = /^((epoch \d+, )?(no primary|primary mysql-\d+)|the operator is not responding)$/;
+const CLUSTER =
+  /^((epoch \d+, )?(no primary|standby site|primary mysql-\d+)|the operator is not responding)$/;
 const TIME = /^[\d-]+T[\d:.]+Z$/;
 const CHANGE = { from: NAME, to: NAME, cause: WORD, duration: /^[\d.]+ s$/ };
 
@@ -38,6 +39,8 @@ const PUBLIC: Readonly<Partial<Record<DashboardEvent['kind'], Readonly<Record<st
           ...numbers('lagSeconds', 'clients'),
         },
       ],
+      readers: [{ name: NAME, role: WORD, state: WORD, level: WORD, lagSeconds: 'number' }],
+      site: { role: WORD, lagSeconds: 'number' },
       virtualIp: {
         holder: NAME,
         isBypassed: 'boolean',
