@@ -7,6 +7,7 @@ import {
   type Config,
   type Variables,
 } from '../common/config/environment.ts';
+import { FIRST_SITE, type Site } from '../common/mysql/sites.ts';
 import { MAX_GATEWAYS } from '../common/names.ts';
 
 /*
@@ -28,6 +29,18 @@ const SETTINGS = {
     variable: 'GATEWAY_INDEX',
     parse: integer({ min: 0, max: MAX_GATEWAYS - 1 }),
     meaning: 'number of this gateway, which no other running gateway may have',
+  },
+  site: {
+    variable: 'SITE',
+    parse: (record: string) => (JSON.parse(record) as Site).id,
+    meaning: 'the record of the two sites, as JSON',
+    fallback: FIRST_SITE,
+  },
+  caFile: {
+    variable: 'GATEWAY_CA_FILE',
+    parse: text,
+    meaning: "path of the CA certificate of the other site's gateway, unless that is MYSQL_CA",
+    fallback: '',
   },
   host: { variable: 'HOST', parse: text, meaning: 'listen address', fallback: '127.0.0.1' },
   port: { variable: 'GATEWAY_PORT', parse: port, meaning: 'port for reads and writes' },

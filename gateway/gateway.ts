@@ -12,7 +12,7 @@ import { Authenticator } from './login/authenticator.ts';
 import { Wire } from './protocol/wire.ts';
 import type { GatewayContext } from './session/gateway-context.ts';
 import { GatewaySession } from './session/session.ts';
-import { Shard, type ShardOptions } from './shard.ts';
+import { Shard, type ShardMembers, type ShardOptions } from './shard.ts';
 
 /** The connection limit of each port, including clients that have not logged in. */
 const MAX_CONNECTIONS = 10_000;
@@ -24,7 +24,7 @@ const POLL_MS = 50;
 const IDLE_FIRST_MS = 3000;
 const RECENT_MS = 1000;
 
-export interface GatewayOptions extends Omit<ShardOptions, 'topology' | 'epochLeases' | 'ca'> {
+export interface GatewayOptions extends Pick<ShardOptions, 'index' | 'config' | 'metrics' | 'log'> {
   /** The TLS certificate for client connections. */
   readonly tls: ServedCertificate | undefined;
 }
@@ -52,7 +52,7 @@ export class Gateway {
   }
 
   /** Adds the next shard, in the order of shard numbers. May be called while clients are served. */
-  addShard(own: Pick<ShardOptions, 'topology' | 'epochLeases' | 'ca' | 'log'>): void {
+  addShard(own: ShardMembers): void {
     const count = (): number => this.#shards.length;
     const shard = new Shard({ ...this.#options, ...own }, count(), count);
     this.#shards.push(shard);

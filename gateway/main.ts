@@ -8,15 +8,18 @@
  * - `protocol/` reads and writes packets, and `login/` handles authentication.
  * - `tags/` assigns the GTID tags that show whether a commit in flight succeeded.
  * - `procedures/` defines the stored routines that the gateway calls on the members.
+ * - `sites/` forwards the write port of a standby site to the other site's members.
  * - `flow/` throttles writes while the replicas lag, and `binlog/` streams the binary log.
  */
 
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import type { Variables } from '../common/config/environment.ts';
 import { readShards } from '../common/config/shard-access.ts';
 import { passwordVariable } from '../common/deployment/gateway-settings.ts';
 import { createLog } from '../common/log.ts';
 import type { Log } from '../common/mysql-client/log.ts';
+import { gatewayIndex } from '../common/mysql/sites.ts';
 import type { PemFiles } from '../common/servers/certificate.ts';
 import { gatewayConfig } from './config.ts';
 import { Gateway } from './gateway.ts';
@@ -49,8 +52,9 @@ async function main(): Promise<void> {
   let config = gatewayConfig(settings.variables);
   // Each small buffer that a session keeps retains the whole pool that it came from, by default 64 KiB.
   Buffer.poolSize = 8 * 1024;
-  const { index, host } = config;
-  const log = createLog(`gateway-${index}`, config.logLevel);
+  const { host } = config;
+  const index = gatewayIndex(config.site, config.index);
+  const log = createLog(`gateway-${config.index}`, config.logLevel);
   const metrics = createMetrics();
   const tls = followCertificate(pemFiles(config), log);
   const topologies = new Topologies(POOL_SIZE, log);
@@ -62,7 +66,10 @@ async function main(): Promise<void> {
     tls?.use(pemFiles(next));
     config = next;
     log.level = next.logLevel;
-    for (const shard of topologies.update(shards)) gateway.addShard(shard);
+    for (const shard of topologies.update(shards)) {
+      const siteCa = (): string => shard.ca || readFileSync(config.caFile, 'utf8');
+      gateway.addShard({ ...shard, siteCa, siteLog: shard.log.child({ site: 'other' }) });
+    }
   };
   apply(settings.variables);
   settings.follow(apply, log);
@@ -70,7 +77,7 @@ async function main(): Promise<void> {
   const ports = new SqlPorts(gateway, config, log);
   await ports.open();
   const selfTest = selfTestRoutes({
-    shards: () => gateway.shards.map(({ context }) => context),
+    shards: () => gateway.shards.map(({ readContext }) => readContext),
     password: () => settings.variables[passwordVariable(0)] ?? '',
     setInService: (isInService) => ports.setInService(isInService),
     closeIdleClients: (which) => gateway.closeIdleClients(which),

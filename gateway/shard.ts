@@ -1,6 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EpochLeases } from '../common/mysql-client/topology/epoch-leases.ts';
-import type { Primary } from '../common/mysql-client/topology/topology.ts';
 import { Activity } from './activity.ts';
 import { Announcements } from './catalog/announcements.ts';
 import { DependentTables } from './catalog/dependent-tables.ts';
@@ -18,9 +16,10 @@ import { LoginQueue } from './login/queue.ts';
 import { Continuity } from './members/continuity.ts';
 import { PrimaryGuard } from './members/primary-guard.ts';
 import { FreshReplicas } from './members/replicas.ts';
-import { isStandby } from './members/standby.ts';
 import { FailoverCounts } from './monitoring/failover-counts.ts';
 import type { Context } from './session/context.ts';
+import { WritableSite, type WritableSiteOptions } from './sites/topology.ts';
+import { TunnelServer, type TunnelServerOptions } from './sites/tunnel-server.ts';
 import { Tags } from './tags/tags.ts';
 import { Tickets } from './tags/tickets.ts';
 import { Warmer } from './warming/warmer.ts';
@@ -28,11 +27,10 @@ import { Warmer } from './warming/warmer.ts';
 const RETRY_MS = 50;
 const PRIMARY_MS = 1000;
 
-export interface ShardOptions extends Pick<
-  Context,
-  'index' | 'ca' | 'topology' | 'metrics' | 'log'
-> {
-  readonly epochLeases: EpochLeases;
+/** What differs between the shards of a gateway. */
+export type ShardMembers = WritableSiteOptions & TunnelServerOptions & Pick<Context, 'ca' | 'log'>;
+
+export interface ShardOptions extends ShardMembers, Pick<Context, 'index' | 'metrics'> {
   /** The settings in effect, which can change at any time. */
   readonly config: () => GatewayConfig;
 }
@@ -42,14 +40,16 @@ export interface ShardClient {
   readonly isQuiet: boolean;
   readonly mustReplayIn: (epoch: number) => boolean;
   readonly releaseIfIdle: () => void;
-  readonly follow: (primary: Primary) => void;
-  readonly leavePrimary: () => void;
+  readonly follow: () => void;
 }
 
 /** One MySQL cluster behind a gateway. A failover affects only the sessions of its own shard. */
 export class Shard {
   readonly number: number;
   readonly context: Context;
+  /** For the sessions that stay on this site while it is a standby. */
+  readonly readContext: Context;
+  readonly tunnels: TunnelServer;
   /** The members' MySQL version, once {@link readVersion} has resolved. */
   version: string | undefined;
   readonly #sessions = new Set<ShardClient>();
@@ -58,13 +58,12 @@ export class Shard {
   #reading: Promise<void> | undefined;
 
   /** @param count returns the number of shards, which share the memory for replay logs */
-  constructor(
-    { config, epochLeases, ...options }: ShardOptions,
-    shard: number,
-    count: () => number,
-  ) {
+  constructor(given: ShardOptions, shard: number, count: () => number) {
     this.number = shard;
-    const { topology, index } = options;
+    this.tunnels = new TunnelServer(given);
+    const { config, epochLeases, index, ca, metrics, log, topology: ownSite } = given;
+    const topology = new WritableSite(given);
+    const options = { index, ca, metrics, log, topology };
     const holdMs = (): number => config().holdSeconds * 1000;
     const staleReadMs = (): number => config().staleReadSeconds * 1000;
     const detached = new DetachedSessions(topology, () => this.context.switchover.isReleasing);
@@ -82,11 +81,15 @@ export class Shard {
       get holdMs(): number {
         return holdMs();
       },
+      whyNoPrimary: () =>
+        topology.isCutOff
+          ? 'this site is a standby, and cannot reach the other site'
+          : `no primary within ${config().holdSeconds} s`,
       usesTags: () => config().tags === 'yes',
       activity,
       guard: new PrimaryGuard({ ...options, epochLeases, holdMs, staleReadMs }),
-      replicas: new FreshReplicas(topology, staleReadMs),
-      continuity: new Continuity(topology),
+      replicas: new FreshReplicas(ownSite, staleReadMs),
+      continuity: new Continuity(ownSite),
       credentials: new Credentials(topology),
       logMemory: new LogMemory(count),
       barrier: new ReplayBarrier(
@@ -119,10 +122,9 @@ export class Shard {
         areResting: () => activity.isResting,
       }),
     };
+    this.readContext = Object.create(this.context, { topology: { value: ownSite } }) as Context;
     topology.onChange(() => {
-      const primary = topology.primary();
-      if (primary !== undefined) for (const session of this.#sessions) session.follow(primary);
-      if (isStandby(topology)) for (const session of this.#sessions) session.leavePrimary();
+      for (const session of this.#sessions) session.follow();
       this.context.barrier.followPrimary();
     });
   }
@@ -154,7 +156,7 @@ export class Shard {
   }
 
   async #readVersion(): Promise<void> {
-    const { topology } = this.context;
+    const { topology } = this.readContext;
     // Prefer the primary, because during an upgrade a replica can have a newer version.
     const waitsUntil = performance.now() + PRIMARY_MS;
     while (this.version === undefined) {

@@ -1,4 +1,6 @@
 import type { MemberAddress } from '../common/mysql/members.ts';
+import { FIRST_SITE, gatewayIndex } from '../common/mysql/sites.ts';
+import { MAX_GATEWAYS } from '../common/names.ts';
 import type { Context } from './act/context.ts';
 import { servingPrimary } from './decide/roles.ts';
 import {
@@ -105,9 +107,15 @@ export class LostGateways {
   }
 
   #report({ gateway, id }: GatewayLease): void {
+    const { id: site = FIRST_SITE, peer } = this.#context.platform.sites?.read() ?? {};
+    const own = gatewayIndex(site, gateway);
+    const name =
+      peer !== undefined && own >= MAX_GATEWAYS / 2
+        ? `gateway-${gatewayIndex(peer.id, gateway)} of the other site`
+        : `gateway-${own}`;
     this.#context.journal.note(
       'GATEWAY_LEASE_REVOKED',
-      `gateway-${gateway} stopped sending heartbeats, so its lease ${id.slice(0, 8)} was revoked ` +
+      `${name} stopped sending heartbeats, so its lease ${id.slice(0, 8)} was revoked ` +
         'and its sessions were closed. Unless it was stopped, check its network and CPU',
     );
   }

@@ -37,6 +37,7 @@ import {
 } from '../pods.ts';
 import { shardVariables } from '../shard-settings.ts';
 import { GATEWAY_SETTINGS_VOLUME, gatewayConfigMap } from './gateway-settings.ts';
+import { SITE_VARIABLE } from './site.ts';
 
 /** The UID of the image's non-root user. */
 const USER = 1000;
@@ -125,6 +126,7 @@ const containerOf = (settings: Settings): V1Container => ({
       variable('GATEWAY_CERTIFICATE', TLS_FILES.certificate),
       variable('GATEWAY_KEY', TLS_FILES.key),
       ...membersOf(settings),
+      SITE_VARIABLE,
       FOLLOWS_SETTINGS,
     ],
   ),

@@ -1,5 +1,5 @@
-import { hash } from 'node:crypto';
-import { OPERATOR_DATABASE } from '../names.ts';
+import { hash, randomInt } from 'node:crypto';
+import { MAX_GATEWAYS, OPERATOR_DATABASE } from '../names.ts';
 import type { Endpoint } from './members.ts';
 
 /*
@@ -52,3 +52,16 @@ export const sitePassword = (replicationPassword: string): string =>
  */
 export const serverIdBase = (site: string): number =>
   site === FIRST_SITE ? 0 : Math.floor(Number.parseInt(site, 16) / 2) + 8192;
+
+const isOdd = (site: string): boolean => Number.parseInt(site, 16) % 2 === 1;
+
+/** Creates the ID for a site's standby. Exactly one of the two IDs is odd. */
+export const standbyId = (site: string): string =>
+  (2 * randomInt(2 ** 31) + (isOdd(site) ? 0 : 1)).toString(16).padStart(8, '0');
+
+/**
+ * Converts a gateway's number on its site to one that no gateway of the other site has, and back.
+ * The gateways of both sites use the same primary, where that number names their locks and rows.
+ */
+export const gatewayIndex = (site: string, index: number): number =>
+  isOdd(site) ? MAX_GATEWAYS - 1 - index : index;

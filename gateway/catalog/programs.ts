@@ -7,6 +7,7 @@ import { coalesced } from '../coalesced.ts';
 import { Catalog, type Program } from '../decide/schema/programs.ts';
 import type { Statement } from '../decide/statements/statement.ts';
 import { ConnectionLost } from '../errors.ts';
+import { isOutageReplica } from '../members/outage-reads.ts';
 import { runOn } from '../members/primary.ts';
 import type { GatewayMetrics } from '../monitoring/metrics.ts';
 import { LIST_PROGRAMS } from '../procedures/lists.ts';
@@ -146,8 +147,10 @@ export class StoredPrograms {
    * @throws ConnectionLost if that query fails
    */
   async listAfter(sinceEpoch: number, primary: Primary): Promise<void> {
+    // A standby member can lack programs that the write port's sessions use.
+    const source = (isOutageReplica(primary) && this.#options.topology.primary()) || primary;
     if (this.#latest === undefined || this.#latest.epoch <= sinceEpoch)
-      this.#latest = { epoch: primary.epoch, done: this.#list(primary) };
+      this.#latest = { epoch: source.epoch, done: this.#list(source) };
     const latest = this.#latest;
     try {
       await latest.done;

@@ -4,7 +4,6 @@ import type { Primary, Topology } from '../../common/mysql-client/topology/topol
 import { FINISH_MS, releaseMs } from '../../common/mysql/switchover.ts';
 import { gatewayLock, MEMBER_LOCK, SWITCHOVER_LOCK } from '../../common/names.ts';
 import { isReplaced } from '../members/primary.ts';
-import { isStandby } from '../members/standby.ts';
 
 const POLL_MS = 100;
 const DRAINING_POLL_MS = 5;
@@ -141,7 +140,7 @@ export class SwitchoverDrain {
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = setTimeout(() => this.#release?.(), MAX_HOLD_MS);
     const stopWatching = this.#topology.onChange(() => {
-      if (isReplaced(this.#topology, epoch) || isStandby(this.#topology)) this.#release?.();
+      if (isReplaced(this.#topology, epoch)) this.#release?.();
     });
     this.hold = promise;
     this.#release = () => {

@@ -25,7 +25,7 @@ class Accounts {
 
   /** Reloads the shard's user names. Never rejects. */
   async refresh(): Promise<void> {
-    const { topology } = this.shard.context;
+    const { topology } = this.shard.readContext;
     const primary = topology.primary() ?? topology.standbys()[0];
     // If there is no primary and no user names are loaded yet, read the names from a replica, so
     // that the gateway can route read-only clients. A replica may lack new accounts, so this read
@@ -63,7 +63,7 @@ export class Router {
     }, POLL_MS).unref();
   }
 
-  get #first(): Shard {
+  get first(): Shard {
     const [first] = this.#lists;
     if (first === undefined) throw new RangeError('A gateway needs at least one shard.');
     return first.shard;
@@ -76,8 +76,8 @@ export class Router {
    * @throws SessionEnded if the account may be on a shard that is down
    */
   async shardOf(user: Buffer): Promise<Shard> {
-    if (this.#lists.length === 1) return this.#first;
-    const { holdMs, metrics } = this.#first.context;
+    if (this.#lists.length === 1) return this.first;
+    const { holdMs, metrics } = this.first.context;
     const beganAt = performance.now();
     metrics.held.inc();
     try {
@@ -85,7 +85,7 @@ export class Router {
         const found = this.#listedOn(user);
         if (found !== undefined) return found;
         const stale = this.#lists.filter(({ listedAt }) => listedAt < beganAt);
-        if (stale.length === 0) return this.#first;
+        if (stale.length === 0) return this.first;
         if (performance.now() - beganAt > holdMs)
           throw new SessionEnded(
             `shard ${this.#numbers(stale)} did not respond within ${holdMs / 1000} s`,
@@ -103,7 +103,7 @@ export class Router {
     const name = user.toString();
     const found = this.#lists.filter(({ names }) => names.has(name));
     if (found.length <= 1) return found[0]?.shard;
-    this.#first.context.log.warn(
+    this.first.context.log.warn(
       { user: name },
       `Refused a user because it has an account on each of the shards ${this.#numbers(found)}. Drop all but one`,
     );

@@ -27,6 +27,8 @@ export interface BackendLogin {
   readonly schema: Buffer;
   /** CA certificates (PEM). TLS is required unless this is empty. */
   readonly ca: string;
+  /** For a server behind a load balancer, whose address is not in its certificate. */
+  readonly acceptsAnyName?: boolean;
 }
 
 const MAX_PACKET_BYTES = 2 ** 30;
@@ -62,7 +64,7 @@ export class Backend extends Wire {
   version = 0;
 
   constructor(member: Member) {
-    super(member);
+    super(member.via ?? member);
     this.member = member;
   }
 
@@ -72,7 +74,7 @@ export class Backend extends Wire {
    * @throws ConnectionLost if the connection fails
    * @throws ProtocolError if the member sends an unexpected packet
    */
-  async logIn({ account, choices, schema, ca }: BackendLogin): Promise<void> {
+  async logIn({ account, choices, schema, ca, acceptsAnyName }: BackendLogin): Promise<void> {
     const { user, password, collation, attributes = Buffer.of() } = account;
     const { nonce, hasTls, connectionId, version } = parseGreeting(await this.#readUnlessRefused());
     this.connectionId = connectionId;
@@ -98,7 +100,12 @@ export class Backend extends Wire {
       if (!hasTls) throw new ConnectionLost(`${this.member.name} does not offer TLS`);
       this.reply([header]);
       this.upgrade((socket) =>
-        connectTls({ socket, secureContext: trusting(ca), host: this.member.host }),
+        connectTls({
+          socket,
+          secureContext: trusting(ca),
+          host: this.member.host,
+          ...(acceptsAnyName && { checkServerIdentity: () => undefined }),
+        }),
       );
     }
     const proof = scramble(password, nonce);

@@ -33,7 +33,7 @@ export class PrimaryGuard {
     everyTick(() => void this.#check());
   }
 
-  /** For how long the gateway has reached a primary that no replica confirms, ms. */
+  /** For how long the gateway has reached a primary of its site that no replica confirms, ms. */
   get unconfirmedMs(): number {
     return this.#failedChecks * CHECK_MS;
   }
@@ -72,7 +72,8 @@ export class PrimaryGuard {
   async #check(): Promise<void> {
     const primary = this.#options.topology.primary();
     const isUnconfirmed = primary !== undefined && !(await this.#isConfirmed(primary));
-    this.#failedChecks = isUnconfirmed ? this.#failedChecks + 1 : 0;
+    const isOwn = primary?.pool.member.via === undefined;
+    this.#failedChecks = isUnconfirmed && isOwn ? this.#failedChecks + 1 : 0;
   }
 
   async #isConfirmed(primary: Primary): Promise<boolean> {

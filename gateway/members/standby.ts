@@ -1,34 +1,8 @@
 import { IS_STANDBY } from '../../common/mysql-client/topology/status.ts';
 import type { Primary, Topology } from '../../common/mysql-client/topology/topology.ts';
-import { ServerError } from '../errors.ts';
-import { ERRNO } from '../protocol/constants.ts';
-import { errorPacket } from '../protocol/packets.ts';
 import { NO_WRITES } from './outage-reads.ts';
 
-/** Ends each login and session on the write port of a standby site, except the other site's. */
-export const STANDBY = new ServerError(
-  errorPacket(
-    ERRNO.readOnly,
-    'HY000',
-    "This site is a standby, and accepts no writes. Connect to the active site, or to this site's read port",
-  ),
-);
-
 export const isStandby = (topology: Topology): boolean => topology.standbys().length > 0;
-
-/**
- * Waits for a primary.
- * @throws the signal's reason, or {@link STANDBY} as soon as the site is a standby
- */
-export async function waitUnlessStandby(topology: Topology, signal: AbortSignal): Promise<Primary> {
-  if (isStandby(topology)) throw STANDBY;
-  if (topology.primary() !== undefined) return await topology.waitForPrimary(signal);
-  const standby = new AbortController();
-  const stop = topology.onChange(() => {
-    if (isStandby(topology)) standby.abort(STANDBY);
-  });
-  return await topology.waitForPrimary(AbortSignal.any([signal, standby.signal])).finally(stop);
-}
 
 /** What serves the other site and binary log streams: the primary, or else the best standby member. */
 export function sourceOf(topology: Topology): Primary | undefined {

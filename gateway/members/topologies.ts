@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import type { ShardAccess } from '../../common/config/shard-access.ts';
+import type { Member, Target } from '../../common/mysql-client/connections/connections.ts';
 import { encryptionBy } from '../../common/mysql-client/connections/encryption.ts';
 import { EpochLeases } from '../../common/mysql-client/topology/epoch-leases.ts';
 import { WatchedTopology } from '../../common/mysql-client/topology/topology.ts';
@@ -10,11 +11,15 @@ interface WatchedShard {
   readonly log: Logger;
   readonly topology: WatchedTopology;
   readonly epochLeases: EpochLeases;
+  readonly members: readonly Member[];
+  readonly password: () => string;
+  readonly targetOf: (member: Member) => Target;
 }
 
 /** Watches the members of each shard. */
 export class Topologies {
   readonly #shards: WatchedShard[] = [];
+  #access: readonly ShardAccess[] = [];
   readonly #poolSize: number;
   readonly #log: Logger;
 
@@ -31,8 +36,9 @@ export class Topologies {
    */
   update(all: readonly ShardAccess[]): readonly WatchedShard[] {
     const known = this.#shards.length;
+    this.#access = all;
     for (const [shard, access] of all.entries()) {
-      const { topology, epochLeases, log } = (this.#shards[shard] ??= this.#watch(access));
+      const { topology, epochLeases, log } = (this.#shards[shard] ??= this.#watch(access, shard));
       topology.setPassword(access.password);
       epochLeases.setPassword(access.password);
       log.level = this.#log.level;
@@ -41,12 +47,19 @@ export class Topologies {
     return this.#shards.slice(known);
   }
 
-  #watch({ members, user, password, ca }: ShardAccess): WatchedShard {
+  #watch({ members, user, password: first, ca }: ShardAccess, shard: number): WatchedShard {
     const log = this.#log.child({});
-    const login = { user, password, encryption: encryptionBy(ca) };
-    const targets = members.map((member) => ({ member, ...login }));
+    const encryption = encryptionBy(ca);
+    const password = (): string => this.#access[shard]?.password ?? first;
+    const targetOf = (member: Member): Target => ({
+      member,
+      user,
+      password: password(),
+      encryption,
+    });
+    const targets = members.map(targetOf);
     const topology = new WatchedTopology({ targets, poolSize: this.#poolSize, log });
     const epochLeases = new EpochLeases(topology, targets, CONFIRMING_COMMIT);
-    return { ca, log, topology, epochLeases };
+    return { ca, log, topology, epochLeases, members, password, targetOf };
   }
 }

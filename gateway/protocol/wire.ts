@@ -86,9 +86,14 @@ export class Wire {
    * passed on to the TLS socket.
    */
   upgrade(wrap: (socket: Socket) => Socket): void {
-    this.#socket.removeAllListeners('data').pause().unshift(this.#takeUnread());
-    this.#socket = wrap(this.#socket);
+    this.#socket = wrap(this.release());
     this.#listen();
+  }
+
+  /** Stops reading, and returns the socket with its unread bytes, for another protocol. */
+  release(): Socket {
+    this.#socket.removeAllListeners('data').pause().unshift(this.#takeUnread());
+    return this.#socket;
   }
 
   /**

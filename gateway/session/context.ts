@@ -33,7 +33,10 @@ export interface Context {
   readonly holdMs: number;
   /** Whether a session that connects to a member now gets a GTID tag. */
   readonly usesTags: () => boolean;
+  /** For the write port, the site that accepts writes. For other sessions, this site. */
   readonly topology: Topology;
+  /** The reason for a client whose wait has timed out. */
+  readonly whyNoPrimary: () => string;
   readonly activity: Activity;
   readonly guard: PrimaryGuard;
   readonly replicas: FreshReplicas;

@@ -1,15 +1,15 @@
 import { ProtocolError } from '../../common/errors/protocol-error.ts';
-import type { Primary } from '../../common/mysql-client/topology/topology.ts';
 import { SITE_USER } from '../../common/mysql/sites.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../errors.ts';
 import type { Handshake } from '../login/authenticator.ts';
-import { STANDBY } from '../members/standby.ts';
+import { isStandby } from '../members/standby.ts';
 import { CLIENT_CHOICES, COM, ERRNO } from '../protocol/constants.ts';
 import { parseChangeUser } from '../protocol/handshake.ts';
 import { errorPacket, okPacket } from '../protocol/packets.ts';
 import { changeOf, TRACKER } from '../protocol/trackers.ts';
 import type { Wire } from '../protocol/wire.ts';
 import type { Shard } from '../shard.ts';
+import { isTunnel } from '../sites/tunnel-server.ts';
 import { Commands } from './commands/dispatch.ts';
 import { Connector } from './connection/connector.ts';
 import type { Link } from './connection/link.ts';
@@ -72,12 +72,13 @@ export class GatewaySession {
       const handshake = await this.#inTime(
         this.#gatewayContext.authenticator.greet(client, version, id),
       );
+      if (isTunnel(handshake))
+        return await this.#gatewayContext.router.first.tunnels.accept(client, handshake);
       let commands = await this.#logIn(handshake);
       client.compress(handshake.request.capabilities);
       while (!this.#isDrained() && !commands.isReleased) {
         this.#idleSince = performance.now();
         commands.sqlPacket = undefined;
-        commands.coordinator.hasSent = false;
         const packet = await client.readCommand(commands.coordinator.link.entry.maxPacketBytes);
         this.#idleSince = undefined;
         this.#busySince = performance.now();
@@ -128,14 +129,14 @@ export class GatewaySession {
     return this.#commands?.coordinator.mustReplayIn(epoch) ?? false;
   }
 
-  follow(primary: Primary): void {
-    this.#commands?.coordinator.follow(primary);
-  }
-
-  /** Closes a connection to the former primary, which a frozen member would never do. */
-  leavePrimary(): void {
-    const link = this.#commands?.coordinator.link;
-    if (link?.isOnPrimary === true) link.abandon();
+  /** Leaves a former primary, because a frozen one would never close the connection. */
+  follow(): void {
+    const coordinator = this.#commands?.coordinator;
+    if (coordinator === undefined) return;
+    const { link, connector } = coordinator;
+    const primary = connector.context.topology.primary();
+    if (primary !== undefined) coordinator.follow(primary);
+    else if (link.isOnPrimary && isStandby(connector.context.topology)) link.abandon();
   }
 
   /**
@@ -198,7 +199,11 @@ export class GatewaySession {
     this.#shard?.remove(this);
     this.#shard = shard;
     shard.add(this, isReadOnly);
-    const connector = new Connector(shard.context, identity, capabilities & CLIENT_CHOICES);
+    const connector = new Connector(
+      isReadOnly ? shard.readContext : shard.context,
+      identity,
+      capabilities & CLIENT_CHOICES,
+    );
     connector.hasClient = () => !this.#client.isClosed;
     this.#connector = connector;
     const own = Buffer.from(schema);
@@ -241,8 +246,7 @@ export class GatewaySession {
 
   /**
    * Reports the error that ends the session. A client that has logged in gets no error packet,
-   * because the client could wrongly conclude that its last statement wrote nothing. The exception
-   * is a standby's refusal of a command that no member has seen.
+   * because the client could wrongly conclude that its last statement wrote nothing.
    */
   #fail(error: unknown): void {
     const { log, metrics } = this.#shard?.context ?? this.#gatewayContext;
@@ -258,8 +262,6 @@ export class GatewaySession {
       });
     if (!isExpected)
       log.error({ connection, stack }, 'Closed a connection after an internal error');
-    else if (error === STANDBY && this.#commands?.coordinator.hasSent === false)
-      this.#client.reply([STANDBY.packet]);
     else if (this.#commands !== undefined) {
       // Log only the error number, because a member's message can quote a statement.
       const reason =

@@ -11,12 +11,11 @@ import { startPlainServer } from '../../testing/harness/stock-server.ts';
 import { COM } from '../protocol/constants.ts';
 import { queryPacket } from '../protocol/packets.ts';
 import { BinlogClient, CDC } from './binlog-client.ts';
-import { outcomeOf, rows, value } from './queries.ts';
+import { rows, value } from './queries.ts';
 import { bed, session } from './shared-bed.ts';
 
 const OPTIONS = { timeout: 90_000 };
 const SITE = { user: SITE_USER, password: 'site-password', database: '' };
-const STANDBY = { errno: 1290, message: /^This site is a standby, and accepts no writes/ };
 
 const [statusPort] = await freePorts(1);
 const stock = await startPlainServer({
@@ -79,14 +78,13 @@ test('a site becomes a standby, and is promoted again', OPTIONS, async (t) => {
   const primary = await bed.primary();
   const replicas = bed.cluster.members.filter((one) => one !== primary);
   const [idle, open] = [await session(), await session('BEGIN', insert('open'))];
-  const [running, site] = [await session(), await bed.connect(SITE)];
+  const site = await bed.connect(SITE);
   const start = String(await value(site, 'SELECT @@global.gtid_executed'));
   const epoch = Number(await value(site, `SELECT epoch FROM ${EPOCH_TABLE}`));
-  const stream = (await BinlogClient.connect(bed.port)).after(start);
+  const stream = (await BinlogClient.connect(bed.port, SITE)).after(start);
   t.after(() => stream.destroy());
   await idle.query(insert('first'));
   await stream.untilCommitOf('first');
-  const unknown = outcomeOf(running.query('DO SLEEP(30)'));
 
   await bed.operator.stop();
   await primary.run('SET GLOBAL offline_mode = ON');
@@ -96,17 +94,12 @@ test('a site becomes a standby, and is promoted again', OPTIONS, async (t) => {
   }
   await primary.run(`UPDATE ${EPOCH_TABLE} SET epoch = epoch + 1`);
   await primary.run('SET GLOBAL super_read_only = ON');
-  const held = assert.rejects(bed.connect(), STANDBY);
+  const held = [bed.connect(), idle.query('SELECT 1')];
   await Promise.all(replicas.map((one) => pointAt(one, 'other-site.invalid')));
   const switchedAt = performance.now();
   assert.deepEqual(await stream.untilCommitOf('last'), ['first', 'last']);
   t.diagnostic(`The stream continued after ${Math.round(performance.now() - switchedAt)} ms`);
 
-  await held;
-  await assert.rejects(bed.connect(), STANDBY);
-  await assert.rejects(idle.query('SELECT 1'), STANDBY);
-  await assert.rejects(open.query('COMMIT'), STANDBY);
-  assert.equal(await unknown, 'closed');
   const poll = `SELECT epoch, @@global.read_only FROM ${EPOCH_TABLE}`;
   assert.deepEqual(await rows(site, poll), [[epoch + 1, 1]]);
   assert.equal((await fetch(`http://127.0.0.1:${statusPort}${TEST_READ_PATH}`)).status, 200);
@@ -134,10 +127,10 @@ test('a site becomes a standby, and is promoted again', OPTIONS, async (t) => {
   );
   const promotedAt = performance.now();
   await Promise.all(replicas.map((one) => one.run('SET GLOBAL offline_mode = OFF')));
-  await waitFor('a login', async () => Boolean(await session()));
+  await Promise.all(held);
   t.diagnostic(`A login succeeded after ${Math.round(performance.now() - promotedAt)} ms`);
-  await session(insert('again'));
-  assert.deepEqual(await stream.untilCommitOf('again'), ['first', 'last', 'again']);
+  await open.query('COMMIT');
+  assert.deepEqual(await stream.untilCommitOf('open'), ['first', 'last', 'open']);
   await waitFor('the stock replica to follow the primary', hasRows(3));
   assert.deepEqual(await rows(site, poll), [[epoch + 2, 0]]);
 });

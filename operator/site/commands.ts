@@ -1,10 +1,9 @@
-import { randomBytes } from 'node:crypto';
 import { RequestError } from '../../common/errors/api-error.ts';
 import { contains, count, subtract, union } from '../../common/gtid/set.ts';
 import { endpointsText, isSameEndpoint, type Endpoint } from '../../common/mysql/members.ts';
 import { REPLAY_VARIABLES } from '../../common/mysql/replay-variables.ts';
 import { seriesOf } from '../../common/mysql/series.ts';
-import { FIRST_SITE, SITE_USER, type Peer } from '../../common/mysql/sites.ts';
+import { FIRST_SITE, SITE_USER, type Peer, standbyId } from '../../common/mysql/sites.ts';
 import type { JsonResponse } from '../../common/system/status-server.ts';
 import { AbandonedError, controlOf, forTask, type Context } from '../act/context.ts';
 import { checkNotHeld } from '../data-commands.ts';
@@ -75,7 +74,7 @@ export async function invite(
     throw refusal(
       `There is already a standby at ${endpointsText([known])}. Run npx holdfast site remove first.`,
     );
-  const peer = known ?? { ...address, id: randomBytes(4).toString('hex') };
+  const peer = known ?? { ...address, id: standbyId(id) };
   await createSiteAccount(controlOf(context, primary.name));
   await sites.record({ id, peer });
   if (known === undefined) context.peer.forget();

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../common/async/wait.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import { set, TestStack } from '../harness/test-stack.ts';
@@ -21,6 +20,8 @@ export interface Pair {
 export async function startEast(
   cleanUp: (stack: TestStack) => void,
   settings = SETTINGS,
+  addressOfWest = (west: TestStack, _east: TestStack): string | Promise<string> =>
+    `127.0.0.1:${portOf(west)}`,
 ): Promise<Pair> {
   const [east, west] = [await TestStack.create(), await TestStack.create()];
   for (const stack of [east, west]) cleanUp(stack);
@@ -28,7 +29,7 @@ export async function startEast(
   await east.output('database', 'create', 'shop');
   await east.query('CREATE TABLE shop.item (id INT PRIMARY KEY)');
   const file = join(temporaryDirectory('holdfast-site-'), 'west.site');
-  await east.output('site', 'invite', `127.0.0.1:${portOf(west)}`, '--out', file);
+  await east.output('site', 'invite', await addressOfWest(west, east), '--out', file);
   return { east, west, file, login: await east.loginOf('shop') };
 }
 
@@ -36,8 +37,8 @@ export const placeOf = ({ config }: TestStack): string[] =>
   set(`local.basePort=${config.basePort}`);
 
 /** Creates `west`, and waits until all its members follow `east`. */
-export async function startWest({ west, file }: Pair): Promise<void> {
-  await west.output('site', 'join', file, ...placeOf(west));
+export async function startWest({ west, file }: Pair, ...options: string[]): Promise<void> {
+  await west.output('site', 'join', file, ...placeOf(west), ...options);
   await west.start(...SETTINGS);
   await inRole(west, 'standby');
 }
@@ -68,48 +69,4 @@ export async function assertRows(
       all.add([...rows].join());
     }
   assert.equal(all.size, 1, 'the members differ');
-}
-
-export interface Writers {
-  readonly acknowledged: Set<number>;
-  /** Waits for a write that begins after this call. */
-  readonly more: () => Promise<void>;
-  /** @returns the longest time without an acknowledged write, ms */
-  readonly stop: () => Promise<number>;
-}
-
-let lastId = 0;
-
-/** Starts clients that insert new IDs on each of the sites, and reconnect after any error. */
-export function startWriters({ login }: Pair, sites: readonly TestStack[], count = 2): Writers {
-  const acknowledged = new Set<number>();
-  const state = { isOver: false, at: performance.now(), gapMs: 0, highest: 0 };
-  async function write(stack: TestStack): Promise<void> {
-    using session = await stack.logIn({ ...login, port: portOf(stack), connectTimeout: 2000 });
-    while (!state.isOver) {
-      const id = (lastId += 1);
-      await session.query(`INSERT INTO item VALUES (${id})`);
-      acknowledged.add(id);
-      state.gapMs = Math.max(state.gapMs, performance.now() - state.at);
-      [state.at, state.highest] = [performance.now(), Math.max(state.highest, id)];
-      await sleep(5);
-    }
-  }
-  const running = sites.flatMap((stack) =>
-    Array.from({ length: count }, async () => {
-      while (!state.isOver) await write(stack).catch(() => sleep(50));
-    }),
-  );
-  return {
-    acknowledged,
-    more: async () => {
-      const before = lastId;
-      await until({ what: 'a write', timeoutMs: 60_000 }, () => state.highest > before);
-    },
-    stop: async () => {
-      state.isOver = true;
-      await Promise.all(running);
-      return state.gapMs;
-    },
-  };
 }

@@ -5,16 +5,8 @@ import { test } from 'node:test';
 import { until } from '../../common/async/wait.ts';
 import { DEADLOCK_APPLIERS } from '../fixtures/xa.ts';
 import { slowTest } from '../tiers.ts';
-import {
-  assertRows,
-  inRole,
-  placeOf,
-  portOf,
-  SETTINGS,
-  startEast,
-  startWest,
-  startWriters,
-} from './pair.ts';
+import { assertRows, inRole, placeOf, portOf, SETTINGS, startEast, startWest } from './pair.ts';
+import { Writers } from './writers.ts';
 
 const LIMIT = { timeout: 400_000 };
 
@@ -27,8 +19,9 @@ async function assertRefused(stack, args, cause) {
 test('a standby site', LIMIT, async (t) => {
   const pair = await startEast((stack) => t.after(stack.discard));
   const { east, west, file, login } = pair;
-  const writers = startWriters(pair, [east, west]);
-  t.after(writers.stop);
+  const writers = new Writers(login);
+  t.after(() => writers.stop());
+  await writers.add(east, 2);
 
   await t.test('is not created from bad input, and takes no writes before it exists', async () => {
     assert.equal(statSync(file).mode & 0o777, 0o600);
@@ -44,12 +37,17 @@ test('a standby site', LIMIT, async (t) => {
     await assertRefused(east, ['switch'], /because it is unreachable.*Nothing was changed/s);
   });
 
-  await t.test('copies the source under load, and serves only reads', async () => {
+  await t.test('copies the source under load, serves reads, and forwards writes', async () => {
     await startWest(pair);
     assert.match(await west.output('status'), /^site: standby of 127.0.0.1:\d+; lag \d/m);
-    await assert.rejects(west.logIn({ ...login, port: portOf(west) }), { errno: 1290 });
+    await writers.add(west, 2);
     using reader = await west.logIn({ ...login, port: portOf(west) + 1, rowsAsArray: true });
     assert.deepEqual((await reader.query('SELECT COUNT(*) > 0 FROM item'))[0], [[1]]);
+    const [[[readOn]]] = await reader.query('SELECT @@port');
+    assert.ok(readOn > west.config.basePort && readOn < west.config.basePort + 100);
+    const tunnel = { user: 'holdfast_service', password: 'wrong', database: 'holdfast.tunnel' };
+    const ssl = { rejectUnauthorized: false };
+    await assert.rejects(east.logIn({ ...tunnel, ssl, port: portOf(east) }), { errno: 1045 });
     assert.match((await west.run('verify')).stderr, /This site is a standby/);
     assert.match((await west.run('database', 'create', 'more')).stderr, /is a standby/);
     assert.match(await west.output('site', 'switch'), /nothing was changed/);
@@ -65,22 +63,31 @@ test('a standby site', LIMIT, async (t) => {
     await assertRefused(west, ['promote', '--accept-loss', '--yes'], /other site accepts writes/);
   });
 
-  await t.test('takes the writes and gives them back, while each site loses a member', async () => {
-    east.signal(await east.primary(), 'SIGKILL');
-    west.signal('mysql-0', 'SIGKILL');
-    await writers.more();
-    await Promise.all([east.healthy(), west.healthy()]);
-    for (const [from, to] of [
-      [east, west],
-      [west, east],
-    ]) {
-      await from.output('site', 'switch');
+  await t.test(
+    'takes the writes and gives them back with their sessions, while each site loses a member',
+    async () => {
+      east.signal(await east.primary(), 'SIGKILL');
+      west.signal('mysql-0', 'SIGKILL');
       await writers.more();
-      await Promise.all([inRole(from, 'standby'), inRole(to, 'active')]);
-    }
-    t.diagnostic(`longest pause: ${Math.round(await writers.stop())} ms`);
-    await assertRows(pair, writers.acknowledged);
-  });
+      await Promise.all([east.healthy(), west.healthy()]);
+      for (const [from, to] of [
+        [east, west],
+        [west, east],
+      ]) {
+        using open = await from.logIn({ ...login, port: portOf(from) });
+        const id = writers.newId();
+        await open.query('BEGIN');
+        await open.query(`INSERT INTO item VALUES (${id})`);
+        await from.output('site', 'switch');
+        await open.query('COMMIT');
+        writers.acknowledged.add(id);
+        await writers.more();
+        await Promise.all([inRole(from, 'standby'), inRole(to, 'active')]);
+      }
+      assert.deepEqual(await writers.stop(), []);
+      await assertRows(pair, writers.acknowledged);
+    },
+  );
 });
 
 slowTest('a standby site after the loss of the other', LIMIT, async (t) => {

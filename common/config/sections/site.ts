@@ -1,4 +1,5 @@
 import type { Static } from '@sinclair/typebox';
+import { MAX_GATEWAYS } from '../../names.ts';
 import { integer, section, type Violation } from '../kinds.ts';
 
 /** `site`: what one of two sites needs in its manifests. */
@@ -6,7 +7,7 @@ export const site = section(
   {
     peerPort: integer(0, [0, 65_535], {
       description:
-        "Port of the other [site](../guides/standby.md)'s gateway. The NetworkPolicies let the members and the operator reach it at any address. 0: there is no other site.",
+        "Port of the other [site](../guides/standby.md)'s gateway. The NetworkPolicies let the members, the operator and the gateways reach it at any address. 0: there is no other site.",
     }),
   },
   'kubernetes',
@@ -29,6 +30,7 @@ export function whyNoSite({ mysql, gateway, tls }: Settings): string | undefined
     mysql.shards > 1 && 'mysql.shards: 1',
     mysql.durability !== 'synced' && 'mysql.durability: synced',
     gateway.replicas === 0 && 'a gateway, but gateway.replicas is 0',
+    gateway.replicas > MAX_GATEWAYS / 2 && `at most ${MAX_GATEWAYS / 2} gateways each`,
     gateway.tls.certificate + gateway.tls.secret + tls.secret !== '' &&
       "holdfast's own certificates, so gateway.tls and tls must be empty",
   ].filter((text) => text !== false);

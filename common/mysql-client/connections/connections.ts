@@ -1,3 +1,4 @@
+import { connect } from 'node:net';
 import { type Connection, type QueryError, type RowDataPacket, createConnection } from 'mysql2';
 import { Deadline, Semaphore, endOfTurn, unlessAborted } from '../async.ts';
 import { DeadlineError, InvalidInput } from '../errors.ts';
@@ -14,6 +15,8 @@ export interface Member {
   readonly name: string;
   readonly host: string;
   readonly port: number;
+  /** A forwarded port to connect to instead. `host` is then only the name in the certificate. */
+  readonly via?: { readonly host: string; readonly port: number };
 }
 
 /** A member, and the account to log in with. */
@@ -211,6 +214,7 @@ const connectTo = ({ member, user, password, database, encryption }: Target): Co
   createConnection({
     host: member.host,
     port: member.port,
+    ...(member.via && { stream: connect({ ...member.via, noDelay: true }) }),
     user,
     password,
     ...(database && { database }),

@@ -42,8 +42,11 @@ const isCommitOf = ({ epoch, serverUuid }: Primary, { gtid, sets }: Results): bo
 
 /** Provides the {@link EpochLease} of each primary of a cluster, and the connections that renew it. */
 export class EpochLeases {
-  /** One connection to each member, so that no busy pool delays a renewal. It opens on first use. */
-  readonly #pools: readonly Pool[];
+  /**
+   * For each site, one connection to each member, so that no busy pool delays a renewal. It opens on
+   * first use.
+   */
+  readonly #sites = new Set<readonly Pool[]>();
   readonly #commit: string;
   readonly #ended = new EpochLease({ clock: CLOCK, replicas: [], commit: async () => false });
   #epoch = 0;
@@ -55,13 +58,27 @@ export class EpochLeases {
    * an unacknowledged commit as successful.
    */
   constructor(topology: Topology, targets: readonly Target[], commit: string) {
-    this.#pools = targets.map((target) => new Pool(target, { size: 1 }));
     this.#commit = commit;
     this.#ended.end();
-    topology.onChange(() => {
+    this.addSite(topology, targets);
+  }
+
+  /**
+   * Adds the members of a site that shares this cluster's epochs.
+   * @returns a function that removes them
+   */
+  addSite(topology: Topology, targets: readonly Target[]): () => void {
+    const pools = targets.map((target) => new Pool(target, { size: 1 }));
+    this.#sites.add(pools);
+    const stop = topology.onChange(() => {
       const primary = topology.primary();
       if (primary !== undefined) this.of(primary);
     });
+    return () => {
+      stop();
+      this.#sites.delete(pools);
+      for (const pool of pools) pool.close();
+    };
   }
 
   /** Returns the lease of a primary's epoch, and ends those of earlier epochs. */
@@ -76,18 +93,20 @@ export class EpochLeases {
 
   /** Sets the password for new connections. */
   setPassword(password: string): void {
-    for (const pool of this.#pools) pool.setPassword(password);
+    for (const pool of [...this.#sites].flat()) pool.setPassword(password);
   }
 
   close(): void {
     this.#lease.end();
     this.#epoch = Infinity;
-    for (const pool of this.#pools) pool.close();
+    for (const pool of [...this.#sites].flat()) pool.close();
   }
 
   #create(primary: Primary): EpochLease {
-    const own = this.#pools.find(({ member }) => member.name === primary.pool.member.name);
-    const others = this.#pools.filter((pool) => pool !== own);
+    const isOwn = ({ member }: Pool): boolean => member.name === primary.pool.member.name;
+    const pools = this.#sites.values().find((site) => site.some(isOwn)) ?? [];
+    const own = pools.find(isOwn);
+    const others = pools.filter((pool) => pool !== own);
     const commit: Confirmation = async () =>
       own !== undefined && isCommitOf(primary, await own.run(this.#commit, [], LIMITS));
     // The cluster may have members that this client was not told about.

@@ -8,7 +8,7 @@ import { PRIORITY, type Priority } from '../../login/queue.ts';
 import { Backend, type BackendLogin } from '../../members/backend.ts';
 import { isOutageReplica } from '../../members/outage-reads.ts';
 import { errnoOf, isReplaced, untilChange } from '../../members/primary.ts';
-import { sourceOf, waitUnlessStandby } from '../../members/standby.ts';
+import { sourceOf } from '../../members/standby.ts';
 import { ADMIT } from '../../procedures/index.ts';
 import { ERRNO } from '../../protocol/constants.ts';
 import { DEFAULT_COLLATION } from '../../protocol/handshake.ts';
@@ -120,7 +120,7 @@ export class Connector {
     const { holdMs, metrics, topology, loginsOn } = this.context;
     using hold = new Deadline(
       holdMs,
-      () => new SessionEnded(`no primary within ${holdMs / 1000} s`, 'hold_timeout'),
+      () => new SessionEnded(this.context.whyNoPrimary(), 'hold_timeout'),
     );
     metrics.held.inc();
     try {
@@ -216,12 +216,12 @@ export class Connector {
   /**
    * Waits for a primary. If there is none, a session on the gateway's read-only port gets a replica
    * instead, provided that the replica's data is recent enough.
-   * @throws the signal's reason, or ServerError on a standby's write port
+   * @throws the signal's reason
    */
   async #waitForPrimary(signal: AbortSignal): Promise<Primary> {
     const { topology, replicas } = this.context;
     const { isReadOnly, isSite = false } = this.identity;
-    if (!isReadOnly) return waitUnlessStandby(topology, signal);
+    if (!isReadOnly) return topology.waitForPrimary(signal);
     for (;;) {
       if (!isSite) await replicas.use();
       signal.throwIfAborted();

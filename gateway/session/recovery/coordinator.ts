@@ -4,7 +4,6 @@ import type { Recovery } from '../../decide/failover/recovery.ts';
 import { SessionEnded } from '../../errors.ts';
 import type { Detached } from '../../failover/detached.ts';
 import { PRIORITY } from '../../login/queue.ts';
-import { STANDBY } from '../../members/standby.ts';
 import { Packets } from '../../protocol/packets.ts';
 import type { Wire } from '../../protocol/wire.ts';
 import type { Command } from '../commands/command.ts';
@@ -33,8 +32,6 @@ export class RecoveryCoordinator {
   readonly connector: Connector;
   /** Called when the session has ended while no command was running. */
   onEnd: (error: unknown) => void = () => undefined;
-  /** Whether any part of the client's current command may have reached a member. */
-  hasSent = false;
   readonly #context: Context;
   readonly #client: Wire;
   readonly #runner: Runner;
@@ -286,7 +283,6 @@ export class RecoveryCoordinator {
           await switching;
           continue;
         }
-        this.hasSent = true;
         if (aborted.exists) return await aborted.run(this.link, command);
         this.link.started = command.statement;
         return await this.#runner.run(this.link, command);
@@ -394,11 +390,7 @@ export class RecoveryCoordinator {
 
   async #recoverOrEnd(): Promise<void> {
     if (this.#recovery !== undefined || this.#isStopped) return;
-    await this.#recover().catch((error) => {
-      // The failed recovery stays stored, so the client's next command gets this error.
-      if (error === STANDBY) this.#isStopped = true;
-      else this.onEnd(error);
-    });
+    await this.#recover().catch((error) => this.onEnd(error));
   }
 
   /**

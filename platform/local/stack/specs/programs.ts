@@ -33,7 +33,7 @@ import { shardVariables } from '../../shards/config.ts';
 import { shardDirectory } from '../../shards/paths.ts';
 import type { HealthSpec, Launch, Patience, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf, outdatedMembers } from '../../upgrade/record.ts';
-import { readSecrets } from '../data-directory.ts';
+import { readSecrets, readSite } from '../data-directory.ts';
 import {
   inherited,
   membersFrom,
@@ -276,6 +276,8 @@ export function gatewaySpec(parts: StackDependencies, index: number): ProcessSpe
   const port = portsFrom(config.basePort).gatewayMetrics(index);
   const env = {
     GATEWAY_INDEX: String(index),
+    SITE: JSON.stringify({ id: readSite(dataDir).id }),
+    GATEWAY_CA_FILE: generatedFiles(dataDir).ca,
     GATEWAY_PORT: String(gatewayPort(config.settings, 'port')),
     GATEWAY_READ_PORT: String(gatewayPort(config.settings, 'readPort')),
     GATEWAY_SHARES_PORTS: 'yes',
