@@ -3,7 +3,8 @@ import { until } from '../../common/async/wait.ts';
 import { withSql } from '../../drills/stack/members.ts';
 import { Stack } from '../../drills/stack/stack.ts';
 import { slowTest } from '../tiers.ts';
-import { startEast, startWest, startWriters } from './pair.ts';
+import { startEast, startWest } from './pair.ts';
+import { Writers } from './writers.ts';
 
 const EQUAL =
   /^All members have the same rows: .*\nThe standby site \(mysql-0\) has the same rows\.$/;
@@ -40,8 +41,9 @@ slowTest('holdfast verify compares the standby site', { timeout: 400_000 }, asyn
     assert.match(await east.output('verify'), EQUAL);
   });
 
-  const writers = startWriters(pair, [east]);
-  t.after(writers.stop);
+  const writers = new Writers(pair.login);
+  t.after(() => writers.stop());
+  await writers.add(east, 2);
 
   await t.test('finds the sites equal under load', async () => {
     await writers.more();

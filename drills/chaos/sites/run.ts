@@ -36,11 +36,6 @@ export async function runSiteChaos(
     resources,
     isClean: () => isClean,
   });
-  // A site forwards its clients only after it has handed over the writes.
-  for (const _ of sites.all) {
-    await untilHealed(sites, healMs);
-    await sites.finishSwitch(healMs);
-  }
   await untilHealed(sites, healMs);
   await using sql = await SqlChecks.start(sites, { ...options, healMs });
   let unused = 0;

@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { OPERATOR_API } from '../../../common/deployment/operator-api.ts';
+import { gatewayIndex } from '../../../common/mysql/sites.ts';
 import { LOOPBACK } from '../../../common/names.ts';
 import { reasonOf } from '../../../common/terminal/reports.ts';
+import { readSite } from '../../../platform/local/stack/data-directory.ts';
 import type { StackStatus } from '../../../platform/status/view.ts';
 import type { Stage } from '../../scenario.ts';
 import type { Copies } from '../../stack/members.ts';
@@ -37,9 +39,9 @@ export class Sites implements Servers {
     this.link = link;
     // The read ports are left out, because a standby's staleness has no bound that could be checked.
     this.gateways = this.all.flatMap((site) =>
-      GATEWAYS.map((name, gateway) => ({
+      GATEWAYS.map((name, index) => ({
         name: gatewayAt(site, name),
-        gateway,
+        gateway: gatewayIndex(readSite(site.own.dataDir).id, index),
         host: LOOPBACK,
         port: site.port,
       })),
