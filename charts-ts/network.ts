@@ -144,6 +144,7 @@ export const READER_CONNECTIONS: readonly Connection[] = [
   { from: 'reader', to: 'mysql', port: PORTS.mysql, why: 'CLONE, and comparing GTID sets' },
   { from: 'reader', to: 'gateway', port: PORTS.gateway, why: 'replication' },
   { from: 'application', to: 'reader', port: PORTS.reader, why: 'reports' },
+  { from: 'operator', to: 'reader', port: PORTS.readerStatus, why: 'events' },
   { from: 'metrics-client', to: 'reader', port: PORTS.readerStatus, why: 'metrics' },
   { from: 'node', to: 'reader', port: PORTS.readerStatus, why: 'probe' },
 ];
