@@ -113,7 +113,8 @@ export class Gateway {
     signal?: AbortSignal,
   ): Promise<void> {
     const endsAt = performance.now() + timeoutMs;
-    while (this.#clients > 0 && performance.now() < endsAt) {
+    const hasTunnels = (): boolean => this.#shards[0]?.tunnels.drain() === false;
+    while ((hasTunnels() || this.#clients > 0) && performance.now() < endsAt) {
       if (signal?.aborted === true) return;
       for (const session of this.#sessions.values()) visit(session);
       await sleep(POLL_MS);

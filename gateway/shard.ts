@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Member } from '../common/mysql-client/connections/connections.ts';
 import { Activity } from './activity.ts';
 import { Announcements } from './catalog/announcements.ts';
 import { DependentTables } from './catalog/dependent-tables.ts';
@@ -40,6 +41,7 @@ export interface ShardClient {
   readonly isQuiet: boolean;
   readonly mustReplayIn: (epoch: number) => boolean;
   readonly releaseIfIdle: () => void;
+  readonly reconnectSoon: () => void;
   readonly follow: () => void;
 }
 
@@ -62,7 +64,9 @@ export class Shard {
     this.number = shard;
     this.tunnels = new TunnelServer(given);
     const { config, epochLeases, index, ca, metrics, log, topology: ownSite } = given;
-    const topology = new WritableSite(given);
+    const topology = new WritableSite(given, () => {
+      for (const session of this.#writers) session.reconnectSoon();
+    });
     const options = { index, ca, metrics, log, topology };
     const holdMs = (): number => config().holdSeconds * 1000;
     const staleReadMs = (): number => config().staleReadSeconds * 1000;
@@ -112,7 +116,7 @@ export class Shard {
       detached,
       failovers: new FailoverCounts(topology),
       lease,
-      loginsOn: ({ name }) => this.#loginsOn(name),
+      loginsOn: (member) => this.#loginsOn(member),
       tags: new Tags(topology, lease),
       tickets: new Tickets(topology),
       switchover: new SwitchoverDrain(topology, index, {
@@ -151,8 +155,9 @@ export class Shard {
     return (this.#reading ??= this.#readVersion());
   }
 
-  #loginsOn(member: string): LoginQueue {
-    return this.#logins.getOrInsertComputed(member, () => new LoginQueue());
+  #loginsOn({ name, via }: Member): LoginQueue {
+    const where = via === undefined ? 'ownSite' : 'otherSite';
+    return this.#logins.getOrInsertComputed(name, () => new LoginQueue(where));
   }
 
   async #readVersion(): Promise<void> {

@@ -148,7 +148,9 @@ export class StoredPrograms {
    */
   async listAfter(sinceEpoch: number, primary: Primary): Promise<void> {
     // A standby member can lack programs that the write port's sessions use.
-    const source = (isOutageReplica(primary) && this.#options.topology.primary()) || primary;
+    const source = isOutageReplica(primary)
+      ? (this.#options.topology.primary() ?? primary)
+      : primary;
     if (this.#latest === undefined || this.#latest.epoch <= sinceEpoch)
       this.#latest = { epoch: source.epoch, done: this.#list(source) };
     const latest = this.#latest;

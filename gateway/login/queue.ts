@@ -1,7 +1,7 @@
 import { unlessAborted } from '../../common/mysql-client/async.ts';
 
 /** Enough concurrent logins to hide network latency. More would compete for the member's CPU. */
-const CONCURRENCY = 8;
+const CONCURRENCY = { ownSite: 8, otherSite: 128 } as const;
 /**
  * After this long, an unfinished login no longer counts toward CONCURRENCY. MySQL can delay all
  * logins of one account, and those logins would otherwise fill every slot and block the other
@@ -28,7 +28,11 @@ interface Waiter {
 /** Limits the concurrent logins on one member, so that a fleet of clients cannot overload it. */
 export class LoginQueue {
   readonly #waiters = new Set<Waiter>();
-  #free = CONCURRENCY;
+  #free: number;
+
+  constructor(where: keyof typeof CONCURRENCY = 'ownSite') {
+    this.#free = CONCURRENCY[where];
+  }
 
   /**
    * Waits for a login slot. Disposing of the result frees the slot.

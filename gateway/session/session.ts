@@ -58,6 +58,8 @@ export class GatewaySession {
   #busySince = performance.now();
   #capabilities = 0;
   #isDraining = false;
+  /** See {@link reconnectSoon}. */
+  #leaving: Link | undefined;
 
   constructor(gatewayContext: GatewayContext, arrival: Arrival) {
     [this.#gatewayContext, this.#arrival, this.#client] = [gatewayContext, arrival, arrival.client];
@@ -79,6 +81,7 @@ export class GatewaySession {
       while (!this.#isDrained() && !commands.isReleased) {
         this.#idleSince = performance.now();
         commands.sqlPacket = undefined;
+        if (this.#leaving !== undefined) this.#releaseIfLeaving();
         const packet = await client.readCommand(commands.coordinator.link.entry.maxPacketBytes);
         this.#idleSince = undefined;
         this.#busySince = performance.now();
@@ -146,6 +149,18 @@ export class GatewaySession {
   releaseIfIdle(): void {
     const isIdle = performance.now() - (this.#idleSince ?? Infinity) >= RELEASE_AFTER_MS;
     if (isIdle && this.isQuiet) this.#commands?.coordinator.release();
+  }
+
+  /** Replaces the connection to the primary between two transactions, if the session can move. */
+  reconnectSoon(): void {
+    this.#leaving = this.#commands?.coordinator.link;
+    if (this.#idleSince !== undefined) this.#releaseIfLeaving();
+  }
+
+  #releaseIfLeaving(): void {
+    const coordinator = this.#commands?.coordinator;
+    if (coordinator?.link !== this.#leaving) this.#leaving = undefined;
+    else if (this.isQuiet) coordinator?.release();
   }
 
   /**

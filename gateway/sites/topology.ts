@@ -28,6 +28,7 @@ export interface WritableSiteOptions extends TunnelClientOptions {
  */
 export class WritableSite implements Topology {
   readonly #options: WritableSiteOptions;
+  readonly #onLeaving: () => void;
   readonly #own: Topology;
   readonly #listeners = new Set<() => void>();
   /** Defined from when this site is seen to be a standby until it has a primary. */
@@ -36,7 +37,9 @@ export class WritableSite implements Topology {
   /** The epoch of the last primary, on either site. */
   #epoch = 0;
 
-  constructor(options: WritableSiteOptions) {
+  /** @param onLeaving called when the connections to the other site should be reopened */
+  constructor(options: WritableSiteOptions, onLeaving: () => void) {
+    this.#onLeaving = onLeaving;
     this.#options = options;
     this.#own = options.topology;
     this.#own.onChange(() => {
@@ -117,7 +120,7 @@ export class WritableSite implements Topology {
       this.#link = this.#other = undefined;
     } else if (this.#link === undefined && this.#own.standbys().length > 0) {
       const end = new AbortController();
-      this.#link = { tunnel: new TunnelClient(this.#options, end.signal), end };
+      this.#link = { tunnel: new TunnelClient(this.#options, this.#onLeaving, end.signal), end };
       this.#watchOther(this.#link.tunnel, end.signal).catch((error: Error) => {
         if (!end.signal.aborted)
           this.#options.siteLog.error({ cause: error.message }, 'Cannot forward to the other site');

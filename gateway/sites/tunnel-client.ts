@@ -22,6 +22,8 @@ import {
 const LOOPBACK = '127.0.0.1';
 const LOGIN_MS = 3000;
 const RETRY_MS = 100;
+/** How long the sessions get to leave the tunnel of a gateway that is stopping. */
+const LEAVE_MS = 3000;
 /** A whole fleet of sessions may connect at once. */
 const BACKLOG = 4096;
 
@@ -43,13 +45,18 @@ export class TunnelClient {
   /** Why the last attempt to open the tunnel failed, or empty. */
   problem = '';
   readonly #options: TunnelClientOptions;
+  readonly #onLeaving: () => void;
   readonly #signal: AbortSignal;
   #gateway: Member | undefined;
   #session: Promise<ClientHttp2Session> | undefined;
 
-  /** @param signal closes the tunnel and the ports */
-  constructor(options: TunnelClientOptions, signal: AbortSignal) {
+  /**
+   * @param onLeaving called when the present connections are about to be closed
+   * @param signal closes the tunnel and the ports
+   */
+  constructor(options: TunnelClientOptions, onLeaving: () => void, signal: AbortSignal) {
     this.#options = options;
+    this.#onLeaving = onLeaving;
     this.#signal = signal;
   }
 
@@ -112,9 +119,18 @@ export class TunnelClient {
     maintain(session);
     const close = (): void => session.destroy();
     this.#signal.addEventListener('abort', close);
+    const opened = this.#session;
+    const forget = (): void => {
+      if (this.#session === opened) this.#session = undefined;
+    };
+    session.once('goaway', () => {
+      forget();
+      this.#onLeaving();
+      setTimeout(close, LEAVE_MS);
+    });
     session.on('close', () => {
+      forget();
       this.#signal.removeEventListener('abort', close);
-      this.#session = undefined;
     });
     if (this.#signal.aborted) close();
     this.problem = '';

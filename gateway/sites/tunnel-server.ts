@@ -1,5 +1,5 @@
 import { timingSafeEqual } from 'node:crypto';
-import { performServerHandshake, type ServerHttp2Stream } from 'node:http2';
+import { type Http2Session, performServerHandshake, type ServerHttp2Stream } from 'node:http2';
 import { connect } from 'node:net';
 import type { Member } from '../../common/mysql-client/connections/connections.ts';
 import type { Topology } from '../../common/mysql-client/topology/topology.ts';
@@ -35,6 +35,7 @@ export const isTunnel = ({ request: { user, schema } }: Handshake): boolean =>
 /** Lets the other site's gateways reach this site's members. */
 export class TunnelServer {
   readonly #options: TunnelServerOptions;
+  readonly #sessions = new Set<Http2Session>();
 
   constructor(options: TunnelServerOptions) {
     this.#options = options;
@@ -58,7 +59,17 @@ export class TunnelServer {
     const recheck = setInterval(() => {
       void this.#hasOtherSite().then((exists) => exists === false && session.destroy());
     }, RECHECK_MS).unref();
-    session.on('close', () => clearInterval(recheck));
+    this.#sessions.add(session);
+    session.on('close', () => {
+      clearInterval(recheck);
+      this.#sessions.delete(session);
+    });
+  }
+
+  /** Tells the other site to use another gateway. @returns whether all tunnels have closed */
+  drain(): boolean {
+    for (const session of this.#sessions) session.close();
+    return this.#sessions.size === 0;
   }
 
   #serve(stream: ServerHttp2Stream, path: string | undefined): void {

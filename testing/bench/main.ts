@@ -32,6 +32,7 @@ import { migration } from './cases/migration.ts';
 import { PEER_CASES } from './cases/peers.ts';
 import { recovery } from './cases/recovery.ts';
 import { replay } from './cases/replay.ts';
+import { sites } from './cases/sites.ts';
 import { statements } from './cases/statements.ts';
 import { tenants } from './cases/tenants.ts';
 import { verify } from './cases/verify.ts';
@@ -53,6 +54,7 @@ const CASES: readonly Case[] = [
   verify,
   largeDatabase,
   recovery,
+  sites,
   migration,
   migrationPause,
   statements,

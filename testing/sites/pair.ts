@@ -1,12 +1,18 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { until } from '../../common/async/wait.ts';
+import type { Endpoint } from '../../common/mysql/members.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import { set, TestStack } from '../harness/test-stack.ts';
 
 export const SETTINGS = set('databaseOnly=true', 'backup.enabled=false');
 
 export const portOf = ({ config }: TestStack): number => config.basePort + 6;
+
+export const gatewayOf = (stack: TestStack): Endpoint => ({
+  host: '127.0.0.1',
+  port: portOf(stack),
+});
 
 export interface Pair {
   readonly east: TestStack;
@@ -20,8 +26,6 @@ export interface Pair {
 export async function startEast(
   cleanUp: (stack: TestStack) => void,
   settings = SETTINGS,
-  addressOfWest = (west: TestStack, _east: TestStack): string | Promise<string> =>
-    `127.0.0.1:${portOf(west)}`,
 ): Promise<Pair> {
   const [east, west] = [await TestStack.create(), await TestStack.create()];
   for (const stack of [east, west]) cleanUp(stack);
@@ -29,7 +33,7 @@ export async function startEast(
   await east.output('database', 'create', 'shop');
   await east.query('CREATE TABLE shop.item (id INT PRIMARY KEY)');
   const file = join(temporaryDirectory('holdfast-site-'), 'west.site');
-  await east.output('site', 'invite', await addressOfWest(west, east), '--out', file);
+  await east.output('site', 'invite', `127.0.0.1:${portOf(west)}`, '--out', file);
   return { east, west, file, login: await east.loginOf('shop') };
 }
 

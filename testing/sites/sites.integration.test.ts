@@ -5,7 +5,16 @@ import { test } from 'node:test';
 import { until } from '../../common/async/wait.ts';
 import { DEADLOCK_APPLIERS } from '../fixtures/xa.ts';
 import { slowTest } from '../tiers.ts';
-import { assertRows, inRole, placeOf, portOf, SETTINGS, startEast, startWest } from './pair.ts';
+import {
+  assertRows,
+  inRole,
+  placeOf,
+  portOf,
+  SETTINGS,
+  startEast,
+  startWest,
+  gatewayOf,
+} from './pair.ts';
 import { Writers } from './writers.ts';
 
 const LIMIT = { timeout: 400_000 };
@@ -21,7 +30,7 @@ test('a standby site', LIMIT, async (t) => {
   const { east, west, file, login } = pair;
   const writers = new Writers(login);
   t.after(() => writers.stop());
-  await writers.add(east, 2);
+  await writers.add(gatewayOf(east), 2);
 
   await t.test('is not created from bad input, and takes no writes before it exists', async () => {
     assert.equal(statSync(file).mode & 0o777, 0o600);
@@ -40,7 +49,7 @@ test('a standby site', LIMIT, async (t) => {
   await t.test('copies the source under load, serves reads, and forwards writes', async () => {
     await startWest(pair);
     assert.match(await west.output('status'), /^site: standby of 127.0.0.1:\d+; lag \d/m);
-    await writers.add(west, 2);
+    await writers.add(gatewayOf(west), 2);
     using reader = await west.logIn({ ...login, port: portOf(west) + 1, rowsAsArray: true });
     assert.deepEqual((await reader.query('SELECT COUNT(*) > 0 FROM item'))[0], [[1]]);
     const [[[readOn]]] = await reader.query('SELECT @@port');
@@ -88,6 +97,21 @@ test('a standby site', LIMIT, async (t) => {
       await assertRows(pair, writers.acknowledged);
     },
   );
+
+  await t.test("keeps its sessions while the other site's gateways restart", async () => {
+    const forwarded = new Writers(login);
+    t.after(() => forwarded.stop());
+    await forwarded.add(gatewayOf(west), 2);
+    for (const name of ['gateway-0', 'gateway-1']) {
+      const { pid } = await east.processNamed(name);
+      east.signal(name, 'SIGTERM');
+      await east.until(`the restart of ${name}`, ({ processes }) =>
+        processes.some((one) => one.name === name && one.pid !== pid && one.state === 'running'),
+      );
+      await forwarded.more();
+    }
+    assert.deepEqual(await forwarded.stop(), []);
+  });
 });
 
 slowTest('a standby site after the loss of the other', LIMIT, async (t) => {

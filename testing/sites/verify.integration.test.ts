@@ -3,7 +3,7 @@ import { until } from '../../common/async/wait.ts';
 import { withSql } from '../../drills/stack/members.ts';
 import { Stack } from '../../drills/stack/stack.ts';
 import { slowTest } from '../tiers.ts';
-import { startEast, startWest } from './pair.ts';
+import { startEast, startWest, gatewayOf } from './pair.ts';
 import { Writers } from './writers.ts';
 
 const EQUAL =
@@ -43,7 +43,7 @@ slowTest('holdfast verify compares the standby site', { timeout: 400_000 }, asyn
 
   const writers = new Writers(pair.login);
   t.after(() => writers.stop());
-  await writers.add(east, 2);
+  await writers.add(gatewayOf(east), 2);
 
   await t.test('finds the sites equal under load', async () => {
     await writers.more();

@@ -1,33 +1,40 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ConnectionOptions } from 'mysql2';
 import { until } from '../../common/async/wait.ts';
-import type { TestStack } from '../harness/test-stack.ts';
-import { type Pair, portOf } from './pair.ts';
+import type { Endpoint } from '../../common/mysql/members.ts';
+import { connectSql, type SqlSession } from '../../drills/harness/sql.ts';
+
+let lastId = 0;
 
 /** Plain clients that insert new IDs into `shop.item`, and never reconnect or retry. */
 export class Writers {
   readonly acknowledged = new Set<number>();
-  readonly #login: Pair['login'];
+  readonly #login: ConnectionOptions;
   readonly #errors: string[] = [];
   readonly #running: Promise<void>[] = [];
   /** For each client, the ID of its last acknowledged write. */
   readonly #written: number[] = [];
-  #lastId = 0;
   #longestMs = 0;
   #isOver = false;
 
-  constructor(login: Pair['login']) {
+  constructor(login: ConnectionOptions) {
     this.#login = login;
   }
 
   newId(): number {
-    return (this.#lastId += 1);
+    return (lastId += 1);
   }
 
-  /** Connects clients to a site's write port. @param thinkMs their mean time between two writes */
-  async add(site: TestStack, count: number, thinkMs = 5): Promise<void> {
+  /** Connects clients to a write port. @param thinkMs their mean time between two writes */
+  async add(gateway: Endpoint, count: number, thinkMs = 5): Promise<void> {
     for (let added = 0; added < count; added += 1) {
-      const session = await site.logIn({ ...this.#login, port: portOf(site), rowsAsArray: true });
+      const session = await connectSql({
+        ...this.#login,
+        ...gateway,
+        allowPublicKeyRetrieval: true,
+        connectTimeout: 60_000,
+      });
       const run = this.#write(session, this.#written.push(0) - 1, thinkMs);
       this.#running.push(run.catch(({ message }: Error) => void this.#errors.push(message)));
     }
@@ -35,7 +42,7 @@ export class Writers {
 
   /** Waits until every client has made a write that began after this call, or one has failed. */
   async more(): Promise<void> {
-    const before = this.#lastId;
+    const before = lastId;
     const isDone = (): boolean =>
       this.#errors.length > 0 || this.#written.every((id) => id > before);
     await until({ what: 'a write of every client', timeoutMs: 60_000 }, isDone);
@@ -57,11 +64,7 @@ export class Writers {
   }
 
   /** Every second client uses transactions. All depend on a variable and a prepared statement. */
-  async #write(
-    connection: Awaited<ReturnType<TestStack['logIn']>>,
-    client: number,
-    thinkMs: number,
-  ): Promise<void> {
+  async #write(connection: SqlSession, client: number, thinkMs: number): Promise<void> {
     using session = connection;
     await session.query(`SET @offset = ${client}`);
     while (!this.#isOver) {
