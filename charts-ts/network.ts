@@ -202,6 +202,7 @@ function toRepository(
 const toOtherSite = (peerPort: number): readonly Connection[] =>
   [...new Set([peerPort, PORTS.gateway])].flatMap((port): Connection[] => [
     { from: 'mysql', to: 'other-site', port, why: 'replication and CLONE' },
+    { from: 'gateway', to: 'other-site', port, why: "a standby's write port" },
     { from: 'operator', to: 'other-site', port, why: 'its role and its GTID set' },
   ]);
 

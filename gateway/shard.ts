@@ -127,10 +127,12 @@ export class Shard {
       }),
     };
     this.readContext = Object.create(this.context, { topology: { value: ownSite } }) as Context;
-    topology.onChange(() => {
-      for (const session of this.#sessions) session.follow();
-      this.context.barrier.followPrimary();
-    });
+    topology.onChange(() => this.#follow());
+  }
+
+  #follow(): void {
+    for (const session of this.#sessions) session.follow();
+    this.context.barrier.followPrimary();
   }
 
   add(session: ShardClient, isReadOnly: boolean): void {

@@ -159,6 +159,12 @@ spec:
                 secretKeyRef:
                   key: ca.crt
                   name: holdfast-tls
+            - name: SITE
+              valueFrom:
+                configMapKeyRef:
+                  key: site
+                  name: holdfast-state
+                  optional: true
             - name: GATEWAY_SETTINGS
               value: /etc/holdfast
           image: holdfast:dev

@@ -3,24 +3,25 @@ import { Link } from '../../../platform/local/links/link.ts';
 import { reservePorts } from '../../harness/ports.ts';
 import type { Direction } from '../fault-parts.ts';
 
-const CONDITIONS = { delayMs: 30, lost: 0 };
-
 /** The network between two sites: a proxy before each write port, which delays both directions. */
 export class SiteLink implements AsyncDisposable {
   /** For each site, the `HOST:PORT` at which the other one reaches it. */
   readonly addresses: readonly string[];
   readonly #links: readonly Link[];
+  readonly #delayMs: number;
 
-  private constructor(links: readonly Link[], firstPort: number) {
+  private constructor(links: readonly Link[], firstPort: number, delayMs: number) {
+    this.#delayMs = delayMs;
     this.#links = links;
     this.addresses = links.map((_, index) => `${LOOPBACK}:${firstPort + index}`);
     this.#mend();
   }
 
-  static async open(writePorts: readonly number[]): Promise<SiteLink> {
+  /** @param delayMs in each direction */
+  static async open(writePorts: readonly number[], delayMs = 30): Promise<SiteLink> {
     const firstPort = await reservePorts();
     const links = writePorts.map((port, index) => Link.open(firstPort + index, port));
-    return new SiteLink(await Promise.all(links), firstPort);
+    return new SiteLink(await Promise.all(links), firstPort, delayMs);
   }
 
   /** Holds all data until the result is disposed. @param direction as seen from the first site */
@@ -48,7 +49,7 @@ export class SiteLink implements AsyncDisposable {
   #mend(): void {
     for (const link of this.#links) {
       link.mend();
-      link.expose(CONDITIONS);
+      link.expose({ delayMs: this.#delayMs, lost: 0 });
     }
   }
 }

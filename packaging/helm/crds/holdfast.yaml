@@ -334,7 +334,7 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                   properties:
                     peerPort:
-                      description: "Port of the other site's gateway. The NetworkPolicies let the members and the operator reach it at any address. 0: there is no other site. Default: 0."
+                      description: "Port of the other site's gateway. The NetworkPolicies let the members, the operator and the gateways reach it at any address. 0: there is no other site. Default: 0."
                       type: integer
                 databases:
                   description: "Databases to create, each with an account: a list of names, or a map from a name to `{user: NAME, also: [NAME], requireTls: true, shard: K, passwordSecret: NAME, copyTo: [NAMESPACE]}`, where all keys are optional. Removing one drops nothing. Default: []."
