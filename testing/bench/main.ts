@@ -30,6 +30,7 @@ import { largeDatabase } from './cases/large-database.ts';
 import { migrationPause } from './cases/migration-pause.ts';
 import { migration } from './cases/migration.ts';
 import { PEER_CASES } from './cases/peers.ts';
+import { readers } from './cases/readers.ts';
 import { recovery } from './cases/recovery.ts';
 import { replay } from './cases/replay.ts';
 import { sites } from './cases/sites.ts';
@@ -54,6 +55,7 @@ const CASES: readonly Case[] = [
   verify,
   largeDatabase,
   recovery,
+  readers,
   sites,
   migration,
   migrationPause,
