@@ -62,6 +62,11 @@ export const SWITCHOVER_LOCK = 'holdfast.switchover';
  * applier. The rest of the name is the session's connection ID.
  */
 export const EVICTED_LOCK = 'holdfast.evicted.';
+/**
+ * How many epochs (promotion numbers) to skip after data loss. The records of recent promotions may
+ * be lost too, so the jump must be large enough to pass every number that they could have used.
+ */
+export const SKIPPED_EPOCHS = 1000;
 export const GATEWAY_LOCK_PREFIX = 'holdfast.gateway.';
 /** The named lock that a gateway holds on the primary until it has drained. */
 export const gatewayLock = (index: number): string => GATEWAY_LOCK_PREFIX + index;

@@ -85,6 +85,7 @@ export class Shard {
       get holdMs(): number {
         return holdMs();
       },
+      writableSite: topology,
       whyNoPrimary: () =>
         topology.isCutOff
           ? 'this site is a standby, and cannot reach the other site'

@@ -35,6 +35,8 @@ export interface Context {
   readonly usesTags: () => boolean;
   /** For the write port, the site that accepts writes. For other sessions, this site. */
   readonly topology: Topology;
+  /** The site that accepts writes, for any session. */
+  readonly writableSite: Topology;
   /** The reason for a client whose wait has timed out. */
   readonly whyNoPrimary: () => string;
   readonly activity: Activity;

@@ -165,10 +165,11 @@ export class GatewaySession {
 
   /**
    * Tells a client that streams the binary log to reconnect, because such a client never
-   * disconnects by itself.
+   * disconnects by itself. Neither does the other site's operator.
    */
   endStream(): void {
     this.#commands?.replication.drain();
+    this.#isDraining ||= this.#connector?.identity.isSite === true;
   }
 
   /** Closes the connection once it has no statement in flight and no open transaction or cursor. */

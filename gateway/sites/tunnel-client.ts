@@ -69,6 +69,7 @@ export class TunnelClient {
       const members = await this.#list().catch(() => undefined);
       this.#signal.throwIfAborted();
       if (members !== undefined) return await Promise.all(members.map((one) => this.#listen(one)));
+      await sleep(RETRY_MS);
     }
   }
 
@@ -116,8 +117,7 @@ export class TunnelClient {
       ...SESSION_OPTIONS,
       createConnection: () => socket,
     });
-    maintain(session);
-    const close = (): void => session.destroy();
+    const close = maintain(session, socket);
     this.#signal.addEventListener('abort', close);
     const opened = this.#session;
     const forget = (): void => {
@@ -128,7 +128,7 @@ export class TunnelClient {
       this.#onLeaving();
       setTimeout(close, LEAVE_MS);
     });
-    session.on('close', () => {
+    socket.on('close', () => {
       forget();
       this.#signal.removeEventListener('abort', close);
     });

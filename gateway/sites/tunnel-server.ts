@@ -53,14 +53,15 @@ export class TunnelServer {
       throw accessDenied(user);
 
     client.reply([okPacket(STATUS.autocommit)]);
-    const session = performServerHandshake(await socketOf(client), SESSION_OPTIONS);
-    maintain(session);
+    const socket = await socketOf(client);
+    const session = performServerHandshake(socket, SESSION_OPTIONS);
+    const close = maintain(session, socket);
     session.on('stream', (stream, headers) => this.#serve(stream, headers[':path']));
     const recheck = setInterval(() => {
-      void this.#hasOtherSite().then((exists) => exists === false && session.destroy());
+      void this.#hasOtherSite().then((exists) => exists === false && close());
     }, RECHECK_MS).unref();
     this.#sessions.add(session);
-    session.on('close', () => {
+    socket.on('close', () => {
       clearInterval(recheck);
       this.#sessions.delete(session);
     });

@@ -43,16 +43,26 @@ export async function socketOf(wire: Wire): Promise<Socket> {
   return Object.assign(socket, { secureConnecting: false });
 }
 
-/** Sets up one end of a tunnel, and closes it when the other end falls silent. */
-export function maintain(session: Http2Session): void {
+/**
+ * Sets up one end of a tunnel, and closes it when the other end falls silent. The socket's `close`
+ * event marks its end: the session's own can wait for a write that never completes.
+ * @returns a function that closes it at once. `session.destroy` alone would wait for unsent data
+ */
+export function maintain(session: Http2Session, socket: Socket): () => void {
+  const close = (): void => {
+    session.destroy();
+    socket.destroy();
+  };
   let unanswered = 0;
   const timer = setInterval(() => {
     unanswered += 1;
-    if (unanswered > SILENT_PINGS) session.destroy();
-    else if (unanswered === 1 && !session.destroyed) session.ping(() => (unanswered = 0));
+    if (unanswered > SILENT_PINGS || session.destroyed) close();
+    else if (unanswered === 1) session.ping(() => (unanswered = 0));
   }, PING_MS).unref();
-  session.on('error', () => undefined).on('close', () => clearInterval(timer));
+  session.on('error', () => undefined);
+  socket.on('close', () => clearInterval(timer));
   session.once('localSettings', () => session.setLocalWindowSize(16 * WINDOW_BYTES));
+  return close;
 }
 
 /** Copies both ways. When either side closes, the other gets the remaining data, and is closed. */

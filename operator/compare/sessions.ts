@@ -70,7 +70,10 @@ export class MemberSessions {
     );
     const isRunning = reader?.alive === true;
     await Promise.all([this.end('marker'), this.end('reader')]);
-    if (isRunning) await watcher?.query(`KILL ${reader.id}`, CONNECT_MS).catch(() => undefined);
+    if (isRunning)
+      await watcher
+        ?.query(`KILL ${reader.gatewayId ?? reader.id}`, CONNECT_MS)
+        .catch(() => undefined);
     await this.end('watcher');
   }
 

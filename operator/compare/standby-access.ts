@@ -40,7 +40,7 @@ export function withStandby(
       if (member === undefined || Number(row['isStandby']) !== 1)
         throw new Error('no standby member responds at its address');
       reached(member.name);
-      return Object.assign(session, { id: Number(row['id']) });
+      return Object.assign(session, { gatewayId: session.id, id: Number(row['id']) });
     } catch (error) {
       session.end();
       throw error;

@@ -1,3 +1,4 @@
+import { SKIPPED_EPOCHS } from '../../common/names.ts';
 import { responding, type EpochRow, type MemberObservation } from './observation.ts';
 
 type Members = readonly MemberObservation[];
@@ -38,14 +39,8 @@ export const nextEpoch = (members: Members): number =>
   1 + Math.max(highestRow(members)?.epoch ?? 0, highestPromise(members));
 
 /**
- * How many epochs (promotion numbers) to skip after data loss. The records of recent promotions may
- * be lost too, so the jump must be large enough to pass every number that they could have used.
- */
-const SKIPPED = 1000;
-
-/**
  * The epoch of the next promotion after members have lost their data. The records of the latest
  * epochs may be lost too, so many numbers are skipped. Reusing a number would make cached responses
  * and cookies from a lost epoch look current.
  */
-export const epochAfterLoss = (members: Members): number => nextEpoch(members) + SKIPPED;
+export const epochAfterLoss = (members: Members): number => nextEpoch(members) + SKIPPED_EPOCHS;

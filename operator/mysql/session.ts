@@ -69,6 +69,8 @@ export type Row = Readonly<Record<string, unknown>>;
 export interface AdminSession {
   /** MySQL's connection id. */
   readonly id: number;
+  /** For a session through a gateway, the ID that `KILL` needs there. */
+  readonly gatewayId?: number;
   /**
    * Runs one statement.
    * @param deadlineMs the timeout, including time spent queued behind earlier statements

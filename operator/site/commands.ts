@@ -1,7 +1,6 @@
 import { RequestError } from '../../common/errors/api-error.ts';
 import { contains, count, subtract, union } from '../../common/gtid/set.ts';
 import { endpointsText, isSameEndpoint, type Endpoint } from '../../common/mysql/members.ts';
-import { REPLAY_VARIABLES } from '../../common/mysql/replay-variables.ts';
 import { seriesOf } from '../../common/mysql/series.ts';
 import { FIRST_SITE, SITE_USER, type Peer, standbyId } from '../../common/mysql/sites.ts';
 import type { JsonResponse } from '../../common/system/status-server.ts';
@@ -120,9 +119,11 @@ async function whyNotHandOver(
   if (!contains(executed, peer.executed) || peer.generation !== mark.generation)
     return 'its data differs: see its status';
   const { streams, variables } = await readSource(control);
-  const differing = REPLAY_VARIABLES.filter((name) => variables[name] !== peer.variables[name]);
+  const differing = Object.keys(variables).filter(
+    (name) => variables[name] !== peer.variables[name],
+  );
   if (differing.length > 0)
-    return `it has another ${differing.join(', ')}, so it may have computed other rows`;
+    return `it has another ${differing.join(', ')}, so statements could have other results there`;
   if (streams < context.quorum) return `only ${streams} of its members replicate`;
   if (streams > context.controls.size) return 'more than one site replicates with its account';
   if (peer.epoch === row?.epoch && (context.peer.lagSeconds(peer.executed) ?? 1) < 1)

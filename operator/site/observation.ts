@@ -10,7 +10,7 @@ export interface PeerStatus {
   readonly version: string;
   /** See `UnloggedMark.generation`. */
   readonly generation: string;
-  /** Its values of `REPLAY_VARIABLES`. */
+  /** Its values of the variables in which the sites must agree. */
   readonly variables: Readonly<Record<string, unknown>>;
   readonly executed: GtidSet;
   readonly purged: GtidSet;

@@ -34,10 +34,27 @@ export const dropSiteAccount = (primary: MemberControl): Promise<void> =>
     await session.query(`DROP TABLE IF EXISTS ${TWO_SITES_TABLE}`, STATEMENT_MS);
   });
 
+/** The defaults on which a statement's result depends, and which a session would lose in a switch. */
+const SESSION_DEFAULTS = [
+  'auto_increment_increment',
+  'auto_increment_offset',
+  'collation_server',
+  'explicit_defaults_for_timestamp',
+  'foreign_key_checks',
+  'group_concat_max_len',
+  'init_connect',
+  'sql_mode',
+  'sql_select_limit',
+  'transaction_isolation',
+];
+
 /** The variables in which the sites must agree, as one column. */
-export const VARIABLES = `${jsonObject(
-  Object.fromEntries(REPLAY_VARIABLES.map((name) => [name, `@@global.${name}`])),
-)} AS variables`;
+export const VARIABLES = `${jsonObject({
+  ...Object.fromEntries(
+    [...REPLAY_VARIABLES, ...SESSION_DEFAULTS].map((name) => [name, `@@global.${name}`]),
+  ),
+  time_zone: "IF(@@global.time_zone = 'SYSTEM', @@system_time_zone, @@global.time_zone)",
+})} AS variables`;
 
 export const variablesIn = (row: Row = {}): Row => (row['variables'] as Row | undefined) ?? {};
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../common/async/wait.ts';
 import { DEADLOCK_APPLIERS } from '../fixtures/xa.ts';
 import { slowTest } from '../tiers.ts';
@@ -70,6 +71,9 @@ test('a standby site', LIMIT, async (t) => {
     const numbering = 'ALTER TABLE keyless ADD id INT AUTO_INCREMENT PRIMARY KEY';
     await assert.rejects(writer.query(numbering), { errno: 1235 });
     await assertRefused(west, ['promote', '--accept-loss', '--yes'], /other site accepts writes/);
+    using victim = await west.logIn({ ...login, port: portOf(west) });
+    await reader.query(`KILL ${victim.threadId}`);
+    await assert.rejects(victim.query('SELECT 1'), { fatal: true });
   });
 
   await t.test(
@@ -127,6 +131,17 @@ slowTest('a standby site after the loss of the other', LIMIT, async (t) => {
     await east.healthy();
     await assertRows(pair, new Set([5]), 180_000);
     await inRole(west, 'standby');
+  });
+
+  await t.test('is not switched to while it has another time zone', async () => {
+    const setZone = (zone) =>
+      Promise.all(
+        [0, 1, 2].map((n) => west.query(`SET GLOBAL time_zone = '${zone}'`, `mysql-${n}`)),
+      );
+    await setZone('+09:00');
+    await sleep(1500);
+    await assertRefused(east, ['switch'], /it has another time_zone/);
+    await setZone('+00:00');
   });
 
   await t.test('is promoted by force, and the old site gives way and rejoins', async () => {

@@ -18,4 +18,9 @@ slowTest('200 clients see no error in ten switches', { timeout: 900_000 }, async
   const count = await pair.east.query('SELECT COUNT(*) FROM shop.item');
   assert.deepEqual(count, [String(writers.acknowledged.size)]);
   assert.match(await pair.east.output('verify'), /The standby site .* has the same rows/);
+
+  using forwarded = await pair.west.logIn({ ...pair.login, ...gatewayOf(pair.west) });
+  await pair.east.discard();
+  await pair.west.output('site', 'promote', '--accept-loss', '--yes');
+  await assert.rejects(forwarded.query('SELECT 1'), { fatal: true });
 });

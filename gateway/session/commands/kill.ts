@@ -54,7 +54,7 @@ async function findSession(
   where: 'primary' | 'anywhere',
 ): Promise<Thread | 'moving' | undefined> {
   const { identity, context } = coordinator.connector;
-  const { topology, lease, holdMs } = context;
+  const { writableSite: topology, lease, holdMs } = context;
   const user = identity.account.user.toString();
   for (const endsAt = performance.now() + holdMs; performance.now() < endsAt;) {
     await coordinator.settled();

@@ -1,3 +1,4 @@
+import { SKIPPED_EPOCHS } from '../../../common/names.ts';
 import { decideRecovery, type Recovery, type Situation } from '../../decide/failover/recovery.ts';
 import { ConnectionLost, ServerError, SessionEnded } from '../../errors.ts';
 import type { Place } from '../../failover/replay-order.ts';
@@ -195,7 +196,7 @@ export class SessionTransfer {
    */
   #checkSuccessor(
     { entry: old, backend, releasedAt }: Link,
-    { entry, backend: { version } }: Link,
+    { entry, backend: { version, member } }: Link,
   ): void {
     if (entry.isPasswordExpired) throw new SessionEnded('its password has expired');
     if (this.#recorder.state.dependsOnVersion && version !== backend.version)
@@ -207,6 +208,11 @@ export class SessionTransfer {
     )
       this.#recorder.state.keepDefaults(old);
     if (this.#connector.identity.isReadOnly) return;
+    const changesSite = (member.via === undefined) !== (backend.member.via === undefined);
+    if (changesSite && entry.epoch - old.epoch >= SKIPPED_EPOCHS)
+      throw new SessionEnded(
+        'a site was promoted by force, and may lack what the session has seen',
+      );
     // If the epoch has not advanced, there was no failover, so the primary closed the connection on
     // purpose. End the session: continuing would defeat a KILL, and the statement in flight could
     // still commit.
