@@ -158,7 +158,8 @@ async function handOver(context: Context, loop: ControlLoop, deadline: number): 
 export async function switchSites(context: Context, loop: ControlLoop): Promise<JsonResponse> {
   const { clock } = context;
   const address = endpointsText([pairOf(context).peer]);
-  const deadline = clock.now() + SWITCH_MS;
+  const beganAt = clock.now();
+  const deadline = beganAt + SWITCH_MS;
   const since = new Date().toISOString();
   checkNotDiverged(loop);
   const wasStandby = isStandby(loop.observe());
@@ -172,6 +173,11 @@ export async function switchSites(context: Context, loop: ControlLoop): Promise<
     const epoch = highestRow(observation.members)?.epoch ?? 0;
     if (isStandby(observation) && (activePeerOf(pairOf(context))?.epoch ?? -1) >= epoch)
       return { text: `The site at ${address} accepts writes, and this site is its standby.` };
+    const { contact } = pairOf(context);
+    if (wasStandby && contact.kind === 'unreachable' && clock.now() > beganAt + CATCH_UP_MS)
+      throw refusal(
+        `This site is a standby, and the other site is unreachable (${contact.problem}). If it is lost, run ${PROMOTE}.`,
+      );
     if (
       !loop.isChangePending &&
       loop.decided?.situation === 'healthy' &&
@@ -205,7 +211,8 @@ export async function promoteSite(
   isConfirmed: boolean,
 ): Promise<JsonResponse> {
   const site = pairOf(context);
-  if (!isStandby(loop.observe())) throw refusal('This site is not a standby.');
+  if (!isStandby(loop.observe()))
+    throw refusal('This site is not a standby, so it needs no promotion. See npx holdfast status.');
   checkNotDiverged(loop);
   if (activePeerOf(site) !== undefined || (await isReceiving(context)))
     throw refusal(

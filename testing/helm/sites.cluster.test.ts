@@ -60,7 +60,7 @@ slowTest(
     const password = atob(await passwordOn(east));
     const writers = new Writers({ user: 'shop', password, database: 'shop' });
     t.after(() => writers.stop());
-    await writers.add({ host: await hostOf(east), port: 3306 }, 200, 2000);
+    await writers.add({ host: await hostOf(east), port: 3306 }, 200, 10_000);
     const switchFrom = async (site) => {
       await writers.more();
       writers.takeLongest();

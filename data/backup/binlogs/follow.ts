@@ -167,8 +167,9 @@ export class Follower {
     const { archive } = this.#options;
     const polledAt = Date.now();
     const before = archive.covered;
-    this.#open = await openMembers(this.#pools);
-    this.#failedPolls = this.#open.length === 0 ? this.#failedPolls + 1 : 0;
+    let responses = 0;
+    this.#open = await openMembers(this.#pools, () => (responses += 1));
+    this.#failedPolls = responses === 0 ? this.#failedPolls + 1 : 0;
     if (await this.#readArrived()) this.#movedAt = performance.now();
     for (const name of archive.splitAtLost()) {
       this.#options.say(

@@ -58,9 +58,15 @@ export const poolOf = (member: MemberAddress, { service, encryption }: Access): 
     { size: 1 },
   );
 
-/** Polls the members. Omits those that do not respond, and replicas that are not replicating. */
-export async function openMembers(pools: readonly Pool[]): Promise<readonly OpenMember[]> {
-  const polls = pools.map((pool) => poll(pool).catch(() => undefined));
+/**
+ * Polls the members. Omits those that do not respond, and replicas that are not replicating.
+ * @param onResponse called for each member that responds, even if it is omitted
+ */
+export async function openMembers(
+  pools: readonly Pool[],
+  onResponse: () => void = () => undefined,
+): Promise<readonly OpenMember[]> {
+  const polls = pools.map((pool) => poll(pool, onResponse).catch(() => undefined));
   const open = (await Promise.all(polls)).filter((one) => one !== undefined);
   // Ignore a primary with an old epoch. During a network partition, such a primary may not know
   // that it has been replaced.
@@ -68,8 +74,9 @@ export async function openMembers(pools: readonly Pool[]): Promise<readonly Open
   return open.filter(({ role, epoch }) => role === 'replica' || epoch === latest);
 }
 
-async function poll(pool: Pool): Promise<OpenMember | undefined> {
+async function poll(pool: Pool, onResponse: () => void): Promise<OpenMember | undefined> {
   const { sets } = await pool.run(STATE_QUERY, [], { deadlineMs: TIMEOUT_MS });
+  onResponse();
   const row = sets[0]?.[0];
   const isPrimary = row?.['isPrimary'] === 1;
   if (row === undefined || (!isPrimary && row['receiver'] !== 'ON')) return undefined;
