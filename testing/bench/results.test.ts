@@ -45,7 +45,7 @@ test("a benchmark's result table shows the measurements, and whether each perfor
     ['', 'copy: 62.0 MB', '', '', '', ''],
   ]);
   const broken = { name: 'case', rows: [], broken: 'no disk.' };
-  assert.deepEqual(rowsOf(broken), [['case', 'failed: no disk.']]);
+  assert.deepEqual(rowsOf(broken), [['case', 'failed: no disk.', '', '', '', '']]);
 });
 
 test('a benchmark result shows the ratio of medians and the median of per-round ratios, with enough digits to reveal a narrowly missed goal', () => {

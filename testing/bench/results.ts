@@ -88,7 +88,7 @@ export const HEADS = [
 
 /** Formats a case as table rows. Only the first row shows the case name. */
 export function rowsOf({ name, rows, broken }: CaseResult): readonly (readonly string[])[] {
-  if (broken !== undefined) return [[name, `failed: ${broken}`]];
+  if (broken !== undefined) return [[name, `failed: ${broken}`, ...HEADS.slice(1).fill('')]];
   return rows.map((row, index) => [index === 0 ? name : '', ...cellsOf(row)]);
 }
 

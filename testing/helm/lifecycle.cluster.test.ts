@@ -109,7 +109,10 @@ describe('a Helm release', NEEDS_HELM, () => {
     assert.match(await release.holdfast('status'), /^reader-0 +reader /m);
     assert.match(await release.holdfast('events'), /reader-0 is serving/);
     await release.holdfast('scale', 'reader=0');
-    assert.equal(await release.find('pods', 'reader-0'), undefined);
+    await release.until(
+      'The removal of the reader',
+      async () => !(await release.find('pods', 'reader-0')),
+    );
 
     await release.deploy('upgrade', values);
     await release.waitFor('Ready');

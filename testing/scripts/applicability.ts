@@ -2,6 +2,7 @@ import type { Rule } from '../../cli/options/applicability.ts';
 import type { Invocation } from '../../cli/options/invocation.ts';
 
 const SIZED_BENCHMARKS = new Set([
+  'sites',
   'all',
   'failover-memory',
   'large-database',

@@ -100,6 +100,8 @@ async function measureWith(gigabytes: number, context: BenchContext): Promise<re
   const rows: Row[] = [];
   if (gigabytes === SMALL_GIGABYTES) {
     rows.push(...(await measureLag(pair, context)));
+    // A switch waits for the comparison of new tables.
+    await pair.east.output('verify');
     context.say('switching');
     const pauses = await underLoad(pair, FLEET, (all) => switchSites(pair, all, 2 * context.pairs));
     rows.push(rowOf(`longest write during a switch, ${FLEET.clients} clients`, 'ms', pauses));
