@@ -22,6 +22,11 @@ export async function switchSites(
 ): Promise<readonly number[]> {
   const pauses: number[] = [];
   for (let [from, to] = [east, west]; pauses.length < count; [from, to] = [to, from]) {
+    // A site compares its members in tables that DDL has built, and is not switched before that.
+    await from.until(
+      'the comparison',
+      ({ operator }) => operator?.comparison?.unverified.length === 0,
+    );
     await writers.more();
     writers.takeLongest();
     await from.output('site', 'switch');

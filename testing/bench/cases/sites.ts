@@ -12,7 +12,7 @@ import type { BenchContext, Case } from '../rounds.ts';
 const MEMBERS = ['mysql-0', 'mysql-1', 'mysql-2'];
 const SMALL_GIGABYTES = 0.05;
 const CLIENTS = 16;
-const FLEET = { clients: 200, thinkMs: 2000 };
+const FLEET = { clients: 200, thinkMs: 5000 };
 const SAMPLE_MS = 200;
 
 /** Runs `work` while clients write on `east`. @throws Error if a client gets an error */
@@ -100,8 +100,6 @@ async function measureWith(gigabytes: number, context: BenchContext): Promise<re
   const rows: Row[] = [];
   if (gigabytes === SMALL_GIGABYTES) {
     rows.push(...(await measureLag(pair, context)));
-    // A switch waits for the comparison of new tables.
-    await pair.east.output('verify');
     context.say('switching');
     const pauses = await underLoad(pair, FLEET, (all) => switchSites(pair, all, 2 * context.pairs));
     rows.push(rowOf(`longest write during a switch, ${FLEET.clients} clients`, 'ms', pauses));
