@@ -39,8 +39,8 @@ export const STEPS: readonly Step[] = [
   bench('--pairs 1 --seconds 600 --gigabytes 0.5', 'replay'),
   bench('--pairs 3 --seconds 120 --gigabytes 2', 'working-set'),
   bench('--pairs 7 --seconds 5 --gigabytes 2', 'verify'),
-  bench('--pairs 5 --seconds 2', 'readers'),
-  bench('--pairs 3 --seconds 15 --gigabytes 2', 'sites'),
+  bench('--pairs 3 --seconds 2', 'readers'),
+  bench('--pairs 2 --seconds 10 --gigabytes 2', 'sites'),
   bench('--pairs 5 --gigabytes 5', 'migration'),
   bench('--pairs 3', 'migration-pause'),
 ];
