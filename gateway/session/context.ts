@@ -19,6 +19,7 @@ import type { PrimaryGuard } from '../members/primary-guard.ts';
 import type { FreshReplicas } from '../members/replicas.ts';
 import type { FailoverCounts } from '../monitoring/failover-counts.ts';
 import type { GatewayMetrics } from '../monitoring/metrics.ts';
+import type { WritableSite } from '../sites/topology.ts';
 import type { Tags } from '../tags/tags.ts';
 import type { Tickets } from '../tags/tickets.ts';
 import type { Warmer } from '../warming/warmer.ts';
@@ -36,7 +37,7 @@ export interface Context {
   /** For the write port, the site that accepts writes. For other sessions, this site. */
   readonly topology: Topology;
   /** The site that accepts writes, for any session. */
-  readonly writableSite: Topology;
+  readonly writableSite: WritableSite;
   /** The reason for a client whose wait has timed out. */
   readonly whyNoPrimary: () => string;
   readonly activity: Activity;

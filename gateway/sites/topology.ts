@@ -36,6 +36,7 @@ export class WritableSite implements Topology {
   #other: Topology | undefined;
   /** The epoch of the last primary, on either site. */
   #epoch = 0;
+  #lostAt = -Infinity;
 
   /** @param onLeaving called when the connections to the other site should be reopened */
   constructor(options: WritableSiteOptions, onLeaving: () => void) {
@@ -51,6 +52,11 @@ export class WritableSite implements Topology {
   /** Whether this site is a standby whose last attempt to reach the other has failed. */
   get isCutOff(): boolean {
     return (this.#link?.tunnel.problem ?? '') !== '';
+  }
+
+  /** See {@link TunnelClient.lostAt}. */
+  get lostAt(): number {
+    return Math.max(this.#lostAt, this.#link?.tunnel.lostAt ?? -Infinity);
   }
 
   primary(): Primary | undefined {
@@ -116,6 +122,7 @@ export class WritableSite implements Topology {
 
   #followRole(): void {
     if ((this.#own.primary()?.epoch ?? -1) >= this.#epoch) {
+      this.#lostAt = this.lostAt;
       this.#link?.end.abort();
       this.#link = this.#other = undefined;
     } else if (this.#link === undefined && this.#own.standbys().length > 0) {

@@ -44,6 +44,8 @@ export interface TunnelClientOptions {
 export class TunnelClient {
   /** Why the last attempt to open the tunnel failed, or empty. */
   problem = '';
+  /** When a connection last ended together with its tunnel, as `performance.now()`. */
+  lostAt = -Infinity;
   readonly #options: TunnelClientOptions;
   readonly #onLeaving: () => void;
   readonly #signal: AbortSignal;
@@ -91,7 +93,11 @@ export class TunnelClient {
     try {
       const session = await this.#connected();
       if (socket.destroyed) return;
-      splice(socket, session.request({ ':method': 'POST', ':path': MEMBERS_PATH + name }));
+      const stream = session.request({ ':method': 'POST', ':path': MEMBERS_PATH + name });
+      stream.on('close', () => {
+        if (session.destroyed && !this.#signal.aborted) this.lostAt = performance.now();
+      });
+      splice(socket, stream);
     } catch {
       socket.destroy();
     }

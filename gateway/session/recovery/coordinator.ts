@@ -127,6 +127,7 @@ export class RecoveryCoordinator {
    */
   async serve(command: Command): Promise<Packets> {
     this.#isBusy = this.#isServing = true;
+    if (this.recorder.log.state === 'none') this.#transfer.heldSince = performance.now();
     this.#idleTimeout.cancel();
     try {
       return await (this.connector.identity.isReadOnly

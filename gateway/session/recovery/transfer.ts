@@ -54,6 +54,8 @@ export class SessionTransfer {
   readonly aborted: AbortedTransaction;
   /** The last epoch in which the open transaction had its locks. */
   heldEpoch: number;
+  /** The `performance.now()` since which the open transaction has been on {@link link}. */
+  heldSince = 0;
   readonly #connector: Connector;
   readonly #runner: Runner;
   readonly #recorder: Recorder;
@@ -80,7 +82,7 @@ export class SessionTransfer {
         const recovery = await this.#enter(place?.position ?? priority);
         if (recovery === 'replay') await this.#replay(place);
         if (this.aborted.hasPlaceholder) await this.aborted.openPlaceholder(this.link, status);
-        this.heldEpoch = this.link.entry.epoch;
+        [this.heldEpoch, this.heldSince] = [this.link.entry.epoch, performance.now()];
         return recovery === 'replay' && this.aborted.hasPlaceholder ? 'abort' : recovery;
       } catch (error) {
         if (!isLoss(error)) throw error;
@@ -139,6 +141,7 @@ export class SessionTransfer {
     const old = this.link;
     const { topology, programs, barrier } = connector.context;
     const { state, previous, clock } = this.#recorder;
+    if (this.#mayHaveLostLocksEarly(old)) this.heldEpoch = -1;
     old.backend.onClose = undefined;
     old.backend.destroy();
     // Throw before reconnecting if the session must be closed whether or not its last commit
@@ -173,6 +176,15 @@ export class SessionTransfer {
     // may have taken a named lock, which cannot move to another member.
     if (recovery === 'committed') this.#decide(old, 0);
     return recovery;
+  }
+
+  /**
+   * The end of a tunnel rolls back its transactions while their primary still serves other clients,
+   * and a silent link can hide that end. Only a close by the member itself rules this out.
+   */
+  #mayHaveLostLocksEarly({ backend, isAbandoned }: Link): boolean {
+    const { lostAt } = this.#connector.context.writableSite;
+    return backend.member.via !== undefined && (isAbandoned || lostAt >= this.heldSince);
   }
 
   /**
