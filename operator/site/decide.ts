@@ -98,7 +98,9 @@ function strayAmong(
   const wentBack = ({ status }: ReachableMember): boolean =>
     status.receiver.isToPeer === true && (status.promise?.epoch ?? 0) >= row.epoch;
   const isAlone = theirs !== undefined && theirs.epoch < row.epoch && siteOf(theirs) !== id;
-  return isAlone && others.every(lacksRow) && others.some(wentBack) ? writer : undefined;
+  // After `site rejoin`, the others have new data, and no longer show that they went back.
+  const isAbandoned = writer.status.isGivenUp || (others.every(lacksRow) && others.some(wentBack));
+  return isAlone && isAbandoned ? writer : undefined;
 }
 
 /** Members that are given up cannot repeat a handover, and the other site does not need one. */

@@ -82,6 +82,19 @@ export const SITE_SCENARIOS: readonly Scenario[] = [
     before(EPOCH_ROW, { at: 0, site: 1, kind: 'isolate', forMs: 20_000 }),
     after(EPOCH_ROW, { at: 0, site: 1, kind: 'kill', forMs: 20_000 }),
   ]),
+  scenario(
+    'rejoin-without-writer',
+    'A rejoins while the one member with the row of a forced promotion is down.',
+    [
+      at(2000, 'site-switch'),
+      before('', { at: 2000, site: 1, kind: 'kill', forMs: 149 }, 38),
+      before(EPOCH_ROW, { at: 2000, site: 1, kind: 'kill', target: 2, forMs: 227 }),
+      at(3000, 'link-cut', 5869),
+      at(6000, 'site-promote', 0, { site: 1 }),
+      before('', { at: 6000, site: 0, kind: 'kill', target: 1, forMs: 4575 }, 18),
+    ],
+    { ...TWO_SITES, seed: 368, operators: 1, lease: false, load: { writers: 1, pauseMs: 250 } },
+  ),
   named('aborted-handover', 'A is promoted again over a handover that no replica has.', [
     SWITCH,
     before(EPOCH_ROW, { at: 0, kind: 'isolate-from-members', forMs: 1000 }),

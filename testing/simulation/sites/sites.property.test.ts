@@ -33,6 +33,7 @@ const EVIDENCE: Readonly<Record<string, RegExp>> = {
   'link-down-until-purged': /B\S+ RESEED_REQUIRED .*purged/,
   'old-site-returns': /A\S+ SITE_DIVERGED/,
   'promotion-abandoned': /B\S+ RESEED_REQUIRED .*abandoned promotion/,
+  'rejoin-without-writer': /writes the epoch row 100\d[^]*A\S+ RESEED_REQUIRED/,
   'aborted-handover': /A\S+ PRIMARY_CHANGE_FAILED .*a concurrent promotion committed first/,
   'stale-quorum': /B\S+ PRIMARY_WRITABLE[^]*B\S+ RESEED_STARTED/,
   'old-site-restarts': /A\S+ SITE_DIVERGED/,
