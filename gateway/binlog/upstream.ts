@@ -58,7 +58,7 @@ export function dumpFile({ backend }: Source, name: string): void {
  * primary changes. The connections use the client's account, but the client's user variables,
  * server ID and packets are never forwarded. So the client cannot pose as a replica, either to
  * acknowledge a commit or to make MySQL disconnect a real replica. Every method can throw
- * ConnectionLost or ServerError. On a standby site, the best standby member takes the primary's place.
+ * ConnectionLost or ServerError. For the other site's streams, a standby member can take the primary's place.
  */
 export class Upstream {
   readonly #connector: Connector;

@@ -14,7 +14,7 @@ export class SiteLink implements AsyncDisposable {
     this.#delayMs = delayMs;
     this.#links = links;
     this.addresses = links.map((_, index) => `${LOOPBACK}:${firstPort + index}`);
-    this.#mend();
+    this.#restore();
   }
 
   /** @param delayMs in each direction */
@@ -34,7 +34,7 @@ export class SiteLink implements AsyncDisposable {
     } as const;
     first?.cut(sides[direction][0]);
     second?.cut(sides[direction][1]);
-    return { [Symbol.dispose]: () => this.#mend() };
+    return { [Symbol.dispose]: () => this.#restore() };
   }
 
   /** Ends all connections between the sites. */
@@ -46,7 +46,7 @@ export class SiteLink implements AsyncDisposable {
     await Promise.all(this.#links.map((link) => link.close()));
   }
 
-  #mend(): void {
+  #restore(): void {
     for (const link of this.#links) {
       link.mend();
       link.expose({ delayMs: this.#delayMs, lost: 0 });
