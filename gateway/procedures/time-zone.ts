@@ -37,8 +37,9 @@ END`;
 /**
  * The search starts at a varying row, so that replicas can apply consecutive transactions in parallel.
  * The handler covers LOCK TABLES (1100), and a member (1290) or a transaction (1792) that is
- * read-only. The query fails at its second row (1172), which preserves FOUND_ROWS(). In a function,
- * MySQL would ignore SKIP LOCKED.
+ * read-only. The query returns one marker twice and fails at the second row (1172), which preserves
+ * FOUND_ROWS(). It must lock only the marker that changes: a prepared XA transaction would keep any
+ * other lock on the old primary alone, and block its applier. In a function, MySQL would ignore SKIP LOCKED.
  */
 const CREATE_LOG_TIME_ZONE = `CREATE PROCEDURE ${LOG_TIME_ZONE}()
 BEGIN
@@ -46,7 +47,9 @@ BEGIN
   DECLARE own SMALLINT;
   DECLARE EXIT HANDLER FOR 1100, 1290, 1792 BEGIN END;
   DECLARE CONTINUE HANDLER FOR 1172 BEGIN END;
-  SELECT id INTO own FROM ${TABLE} WHERE id >= lowest LIMIT 2 FOR UPDATE SKIP LOCKED;
+  SELECT marker.id INTO own FROM ${TABLE} marker,
+    JSON_TABLE(JSON_ARRAY(marker.id, marker.id), '$[*]' COLUMNS (n FOR ORDINALITY)) twice
+    WHERE marker.id >= lowest LIMIT 2 FOR UPDATE OF marker SKIP LOCKED;
   SET own = ${FLIP}(own);
 END`;
 

@@ -181,6 +181,13 @@ test("logging the zone makes no transaction wait, and changes none of a session'
   await session('SET innodb_lock_wait_timeout = 1', booking('trip'));
   // The transaction's snapshot begins only here.
   assert.equal(await value(first, 'SELECT COUNT(*) FROM trip'), 4);
+  // A prepared XA transaction would keep a second marker locked on an old primary only.
+  using root = await (await bed.primary()).connectAsRoot();
+  const markers = `SELECT COUNT(*) FROM performance_schema.data_locks
+    WHERE OBJECT_NAME = 'gateway_zone_markers' AND LOCK_TYPE = 'RECORD'`;
+  const locked = Number(await value(root, markers));
+  await session('BEGIN', 'CALL holdfast_operator.log_time_zone()');
+  assert.equal(await value(root, markers), locked + 1);
   await first.query('COMMIT');
   await assertDays('trip', 2);
 });
