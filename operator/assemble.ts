@@ -72,6 +72,7 @@ export function assemble({
     peer: new PeerWatch({
       platform,
       clock,
+      journal,
       open: connect,
       password: sitePassword(replicationPassword),
       known: () => watch.known(),

@@ -27,6 +27,8 @@ export const EVENT_CODES = {
     'An administrator ran `holdfast failover` or `site promote` with `--accept-loss`.',
   ),
   SITE_HANDED_OVER: info('This site has recorded that only the other site may accept writes.'),
+  SITE_UNREACHABLE: warning('The other site has not responded for ten seconds.'),
+  SITE_REACHABLE: info('The other site responds again.'),
   SITE_DIVERGED: warning('A member of a standby has transactions that the writable site lacks.'),
   MEMBER_DEMOTED: info('A former primary has disconnected its clients and is read-only.'),
   DEMOTION_FAILED: warning('A member did not become read-only, so mysqld is restarted.'),

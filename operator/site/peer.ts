@@ -3,6 +3,7 @@ import { parseWriter, SITE_USER, type Peer } from '../../common/mysql/sites.ts';
 import { readMark, STORED_MARK } from '../../common/mysql/unlogged-mark.ts';
 import { EPOCH_TABLE, MEMBER_LOCK } from '../../common/names.ts';
 import { everything, responding, type MemberObservation } from '../decide/observation.ts';
+import type { Journal } from '../journal.ts';
 import type { AdminSession, OpenSession } from '../mysql/session.ts';
 import type { Clock, Platform, SiteRecord } from '../ports.ts';
 import type { PeerContact, PeerStatus, SiteObservation } from './observation.ts';
@@ -11,6 +12,8 @@ import { VARIABLES, variablesIn } from './statements.ts';
 const POLL_MS = 500;
 /** The first failover after the operator's start waits for at most two of these. */
 const TIMEOUT_MS = 2000;
+/** A switch, or a failover on the other site, interrupts the polls for less than this. */
+const LOST_MS = 10_000;
 /** Beyond this many positions, every second one is dropped, so a long lag is measured coarsely. */
 const MAX_POSITIONS = 64;
 
@@ -80,6 +83,7 @@ export async function readPeer(
 interface Options extends Omit<PeerAccess, 'ca'> {
   readonly platform: Platform;
   readonly clock: Clock;
+  readonly journal: Journal;
   readonly known: () => readonly MemberObservation[];
   readonly nudge: () => void;
 }
@@ -89,6 +93,8 @@ export class PeerWatch {
   readonly #options: Options;
   #contact: PeerContact = { kind: 'not polled' };
   #session: AdminSession | undefined;
+  /** Defined while the polls fail. */
+  #outage: { readonly since: number; isReported: boolean } | undefined;
   /** What the writable site had committed at recent times, oldest first. */
   #positions: readonly { readonly at: number; readonly executed: GtidSet }[] = [];
 
@@ -152,7 +158,22 @@ export class PeerWatch {
       this.#session?.end();
       this.#contact = { kind: 'unreachable', problem: (error as Error).message };
     }
+    this.#reportOutage();
     nudge();
+  }
+
+  #reportOutage(): void {
+    const { clock, journal } = this.#options;
+    if (this.#contact.kind !== 'unreachable') {
+      if (this.#outage?.isReported === true)
+        journal.note('SITE_REACHABLE', 'The other site is reachable');
+      this.#outage = undefined;
+      return;
+    }
+    this.#outage ??= { since: clock.now(), isReported: false };
+    if (this.#outage.isReported || clock.now() - this.#outage.since < LOST_MS) return;
+    this.#outage.isReported = true;
+    journal.warn('SITE_UNREACHABLE', `The other site is unreachable: ${this.#contact.problem}`);
   }
 
   #notePosition(peer: PeerStatus, members: readonly MemberObservation[]): void {

@@ -168,6 +168,9 @@ slowTest('a standby site after the loss of the other', LIMIT, async (t) => {
     await until({ what: 'the refused login', timeoutMs: 60_000 }, async () =>
       /Access denied/.test((await east.status()).operator?.site?.problem ?? ''),
     );
+    await until({ what: 'the event', timeoutMs: 60_000 }, async () =>
+      /other site is unreachable: .*Access denied/.test(await east.output('events')),
+    );
     assert.equal((await west.status()).operator?.site, undefined);
   });
 });
