@@ -3,13 +3,12 @@ import { type Http2Session, performServerHandshake, type ServerHttp2Stream } fro
 import { connect } from 'node:net';
 import type { Member } from '../../common/mysql-client/connections/connections.ts';
 import type { Topology } from '../../common/mysql-client/topology/topology.ts';
-import { TWO_SITES_TABLE } from '../../common/mysql/sites.ts';
 import { accessDenied, type Handshake } from '../login/authenticator.ts';
-import { errnoOf } from '../members/primary.ts';
-import { ERRNO, STATUS } from '../protocol/constants.ts';
+import { STATUS } from '../protocol/constants.ts';
 import { scramble } from '../protocol/handshake.ts';
 import { okPacket } from '../protocol/packets.ts';
 import type { Wire } from '../protocol/wire.ts';
+import { hasOtherSite } from './other-site.ts';
 import {
   maintain,
   MEMBERS_PATH,
@@ -88,12 +87,7 @@ export class TunnelServer {
     const { topology } = this.#options;
     const primary = topology.primary();
     const pools = primary === undefined ? topology.lastResort() : [primary.pool];
-    const answers = pools.map((pool) =>
-      pool.run(`TABLE ${TWO_SITES_TABLE}`, [], QUERY).then(
-        () => true,
-        (error: unknown) => (errnoOf(error) === ERRNO.noSuchTable ? false : Promise.reject(error)),
-      ),
-    );
+    const answers = pools.map((pool) => hasOtherSite((sql) => pool.run(sql, [], QUERY)));
     return await Promise.any(answers).catch(() => undefined);
   }
 }

@@ -2,15 +2,15 @@ import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../../../common/mysql-client/connections/connections.ts';
 import type { Topology } from '../../../common/mysql-client/topology/topology.ts';
-import { TWO_SITES_TABLE } from '../../../common/mysql/sites.ts';
 import type { Numbering } from '../../decide/schema/numbering.ts';
 import { plainStatement } from '../../decide/statements/statement.ts';
 import { ConnectionLost, ServerError } from '../../errors.ts';
 import type { Backend } from '../../members/backend.ts';
-import { errnoOf, runOn } from '../../members/primary.ts';
+import { runOn } from '../../members/primary.ts';
 import { COM, ERRNO, HEADER } from '../../protocol/constants.ts';
 import { Fields, frame, join, queryPacket, type Packets } from '../../protocol/packets.ts';
 import { firstRow, readResponse } from '../../protocol/response.ts';
+import { hasOtherSite } from '../../sites/other-site.ts';
 import { signal, sqlOf, type Command } from '../commands/command.ts';
 import { isTransient } from '../connection/connector.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
@@ -164,16 +164,12 @@ async function blockWrites(backend: Backend, tables: readonly Table[]): Promise<
 }
 
 /** The members of a standby site have storage orders of their own, which cannot be read from here. */
-async function hasOtherSite(topology: Topology): Promise<boolean> {
+async function hasUnknownOrders(topology: Topology): Promise<boolean> {
   const primary = topology.primary();
   if (primary === undefined) throw new ConnectionLost();
-  return runOn(topology, primary, `TABLE ${TWO_SITES_TABLE}`).then(
-    () => true,
-    (cause: unknown) => {
-      if (errnoOf(cause) === ERRNO.noSuchTable) return false;
-      throw new ConnectionLost('Looking for a standby site failed', { cause });
-    },
-  );
+  return hasOtherSite((sql) => runOn(topology, primary, sql)).catch((cause: unknown) => {
+    throw new ConnectionLost('Looking for a standby site failed', { cause });
+  });
 }
 
 /**
@@ -191,7 +187,7 @@ async function hasOneOrder(coordinator: RecoveryCoordinator, { sql }: Table): Pr
   });
   if (expected.rows < 2) return true;
   const { topology } = coordinator.connector.context;
-  if (await hasOtherSite(topology)) return false;
+  if (await hasUnknownOrders(topology)) return false;
   await topology.refresh();
   const replicas = topology.replicas();
   if (replicas.length === 0) throw new ConnectionLost();
