@@ -24,6 +24,8 @@ export const CREATE_ZONE_MARKERS: readonly string[] = [
     CHECK (HOUR(at) + flag >= 0))`,
   `INSERT IGNORE INTO ${TABLE} (id) SELECT a.n * 1000 + b.n * 100 + c.n * 10 + d.n
     FROM ${DIGITS} a, ${DIGITS} b, ${DIGITS} c, ${DIGITS} d`,
+  // With the statistics of an empty table, the search would lock every row before its own.
+  `ANALYZE TABLE ${TABLE}`,
 ];
 
 /** Unlike a procedure, a function preserves FOUND_ROWS(). */
@@ -47,7 +49,7 @@ BEGIN
   DECLARE own SMALLINT;
   DECLARE EXIT HANDLER FOR 1100, 1290, 1792 BEGIN END;
   DECLARE CONTINUE HANDLER FOR 1172 BEGIN END;
-  SELECT marker.id INTO own FROM ${TABLE} marker,
+  SELECT /*+ SET_VAR(sql_big_selects = ON) */ marker.id INTO own FROM ${TABLE} marker,
     JSON_TABLE(JSON_ARRAY(marker.id, marker.id), '$[*]' COLUMNS (n FOR ORDINALITY)) twice
     WHERE marker.id >= lowest LIMIT 2 FOR UPDATE OF marker SKIP LOCKED;
   SET own = ${FLIP}(own);

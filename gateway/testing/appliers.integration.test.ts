@@ -184,7 +184,7 @@ test("logging the zone makes no transaction wait, and changes none of a session'
   // A prepared XA transaction would keep a second marker locked on an old primary only.
   using root = await (await bed.primary()).connectAsRoot();
   const markers = `SELECT COUNT(*) FROM performance_schema.data_locks
-    WHERE OBJECT_NAME = 'gateway_zone_markers' AND LOCK_TYPE = 'RECORD'`;
+    WHERE OBJECT_NAME = 'gateway_zone_markers' AND LOCK_DATA REGEXP '^[0-9]+$'`;
   const locked = Number(await value(root, markers));
   await session('BEGIN', 'CALL holdfast_operator.log_time_zone()');
   assert.equal(await value(root, markers), locked + 1);
