@@ -12,6 +12,7 @@ import {
 } from './mysql/locks/gateway-leases.ts';
 import { adminSession, type Access } from './mysql/poller.ts';
 import type { AdminSession } from './mysql/session.ts';
+import { isStandby } from './site/decide.ts';
 
 const POLL_MS = 1000;
 /** The interval while no gateway has sessions. A silent gateway keeps its lease for longer. */
@@ -35,7 +36,7 @@ export class LostGateways {
   readonly #unswept = new Map<MemberAddress, number>();
   readonly #sweeping = new Set<MemberAddress>();
   #leases: readonly GatewayLease[] = [];
-  /** Whether leases may have been revoked while this operator was not the leader. */
+  /** Whether leases may have been revoked while this operator did not lead the writable site. */
   #hasMissed = true;
   #primary: { name: string; session: AdminSession; since: number } | undefined;
 
@@ -69,8 +70,8 @@ export class LostGateways {
    * session can hold a lock that blocks replication.
    */
   async #poll(access: Access): Promise<void> {
-    const { locks, platform, clock } = this.#context;
-    if (!locks.leads) {
+    const { locks, platform, clock, watch, peer } = this.#context;
+    if (!locks.leads || isStandby({ members: watch.known(), site: peer.observation })) {
       this.#leases = [];
       this.#hasMissed = true;
     }

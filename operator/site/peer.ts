@@ -115,7 +115,8 @@ export class PeerWatch {
     signal.addEventListener('abort', () => this.#session?.end());
     while (!signal.aborted) {
       const { peer } = platform.sites.read() ?? {};
-      if (peer !== undefined) await this.#poll(peer, platform.sites);
+      if (peer === undefined) this.#outage = undefined;
+      else await this.#poll(peer, platform.sites);
       await clock.sleep(POLL_MS, signal).catch(() => undefined);
     }
   }
