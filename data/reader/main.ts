@@ -12,6 +12,8 @@
 
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { constants, setPriority } from 'node:os';
 import { ConfigError } from '../../common/config/environment.ts';
 import type { ReaderView } from '../../common/config/reader-api.ts';
 import type { SourceEvent } from '../../common/history/classify.ts';
@@ -33,7 +35,16 @@ import { runReader } from './reader.ts';
 import { gatewayCaFile } from './replication.ts';
 import { SharedPort } from './shared-port.ts';
 
+/** On a shared machine, the members come first. mysqld inherits this priority. */
+async function yieldCpu(): Promise<void> {
+  const nice = constants.priority.PRIORITY_BELOW_NORMAL;
+  setPriority(nice);
+  // Where this file exists, Linux ranks sessions before processes, and a reader has its own.
+  await writeFile('/proc/self/autogroup', String(nice)).catch(() => undefined);
+}
+
 async function main(config: ReaderConfig): Promise<void> {
+  await yieldCpu();
   const { name, host, port, sharedPort } = config;
   const log = createLog(name, 'info');
   const mysqld = (await providedMysql())?.['mysqld'];

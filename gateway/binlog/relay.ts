@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { contains } from '../../common/gtid/set.ts';
+import { READER_USER } from '../../common/names.ts';
 import { ConnectionLost, ServerError } from '../errors.ts';
 import { untilChange } from '../members/primary.ts';
 import { sourceOf } from '../members/standby.ts';
@@ -20,6 +21,13 @@ const RETRY_MS = 100;
 const SEARCH_MS = 1000;
 /** The number of replicas in a healthy cluster. */
 const REPLICAS = 2;
+/**
+ * A reader that has caught up gets new transactions at this interval. Each delivery costs the primary a
+ * query, which would otherwise follow every commit.
+ */
+const READER_INTERVAL_MS = 100;
+/** A delivery of this size suggests a backlog, which is sent without pauses. */
+const BACKLOG_BYTES = 32 * 1024;
 
 const interruption = (errno: number, reason: string): ServerError =>
   new ServerError(errorPacket(errno, '08S01', `${reason}. Reconnect to resume the binary log`));
@@ -35,6 +43,9 @@ const NO_ORIGIN = refusal(
   'The member that wrote this binary log is down or was re-seeded, and positions differ between ' +
     'members. Retry when the cluster is healthy, or take a new snapshot and use GTID auto-positioning',
 );
+
+const isSmall = (events: readonly Buffer[]): boolean =>
+  events.reduce((bytes, { length }) => bytes + length, 0) < BACKLOG_BYTES;
 
 /** Sends a client each acknowledged transaction once, from whichever member has it. */
 export class Relay {
@@ -122,6 +133,7 @@ export class Relay {
 
   async #forward(upstream: Upstream, source: Source, progress: Progress): Promise<undefined> {
     const assembler = new Assembler(source.serverUuid);
+    const isReader = this.#connector.identity.account.user.toString() === READER_USER;
     for await (const events of batchesOf(source.backend)) {
       const parts = events.flatMap((event) => assembler.add(event) ?? []);
       if (assembler.firstFile !== undefined) await this.#consumer.begin(assembler.firstFile);
@@ -132,6 +144,10 @@ export class Relay {
         parts.map((part) => ({ file: part.file, events: progress.advance(part) })),
       );
       if (this.#isDraining) this.drain();
+      if (isReader && begun.length > 0 && !source.backend.hasUnread && isSmall(events)) {
+        source.backend.pauseUntilRead();
+        await sleep(READER_INTERVAL_MS);
+      }
     }
   }
 }

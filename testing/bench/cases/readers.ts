@@ -12,12 +12,24 @@ import { type BenchContext, type Case, inRounds } from '../rounds.ts';
 
 const READER = 'reader-0';
 const LOAD = { clients: 4, thinkMs: 20 };
+const HOUR = 3600;
 const RECOVERY_MS = 180_000;
 
 interface Condition {
   readonly what: string;
   /** @returns what ends the condition */
   readonly begin: () => Promise<() => unknown>;
+}
+
+/** Inserts as many rows as the load does in an hour, in transactions that are dated over the last hour. */
+async function writeLastHour(stack: TestStack): Promise<void> {
+  using root = await stack.connect();
+  const values = Array.from({ length: (LOAD.clients * 1000) / LOAD.thinkMs }, () => '()').join();
+  const now = Math.floor(Date.now() / 1000);
+  for (let second = now - HOUR; second < now; second += 1) {
+    await root.query(`SET timestamp = ${second}`);
+    await root.query(`INSERT INTO shop.backlog VALUES ${values}`);
+  }
 }
 
 function conditionsOf(stack: TestStack, disk: DiskFaults): readonly Condition[] {
@@ -45,6 +57,15 @@ function conditionsOf(stack: TestStack, disk: DiskFaults): readonly Condition[] 
       await report.query('LOCK TABLES shop.item READ');
       return () => report.destroy();
     },
+    'a lag of an hour': async () => {
+      const report = await stack.connect(READER);
+      await report.query('LOCK TABLES shop.backlog READ');
+      await writeLastHour(stack);
+      await stack.until('a lag of an hour', ({ processes }) =>
+        processes.some(({ name, lagSeconds }) => name === READER && (lagSeconds ?? 0) >= HOUR),
+      );
+      return () => report.destroy();
+    },
     'a full disk': async () =>
       disk.add({ member: READER, operations: ['write', 'create'], error: 'ENOSPC' }).remove,
   };
@@ -69,6 +90,7 @@ async function measure(context: BenchContext): Promise<readonly Row[]> {
   await stack.start(...SETTINGS);
   await stack.output('database', 'create', 'shop');
   await stack.query('CREATE TABLE shop.item (id INT PRIMARY KEY)');
+  await stack.query('CREATE TABLE shop.backlog (id INT AUTO_INCREMENT PRIMARY KEY)');
   await stack.output('scale', 'reader=1');
   const login = await stack.loginOf('shop');
   const writers = new Writers(login);
