@@ -93,6 +93,8 @@ async function changeSource(context: Context, control: MemberControl): Promise<v
   const { host, port, login, caFile } = gatewayOf(context, control);
   await killBusyApplier(control, context.clock);
   await control.stopReplica();
+  // The applier's metadata can name a missing relay log, as after a clone. Only this statement clears it.
+  if ((await control.status()).applier.error !== '') await control.replicate('RESET REPLICA');
   await control.replicate(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?,
     SOURCE_PASSWORD = ?, SOURCE_SSL = 1, SOURCE_SSL_CA = ?, SOURCE_SSL_VERIFY_SERVER_CERT = 0,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -80,6 +80,9 @@ test('a standby site', LIMIT, async (t) => {
     'takes the writes and gives them back with their sessions, while each site loses a member',
     async () => {
       east.signal(await east.primary(), 'SIGKILL');
+      west.signal('mysql-0', 'SIGSTOP');
+      // A clone can likewise have an applier position in a relay log that does not exist.
+      for (const log of globSync(join(west.dataDir, 'mysql-0/data/relay.*'))) rmSync(log);
       west.signal('mysql-0', 'SIGKILL');
       await writers.more();
       await Promise.all([east.healthy(), west.healthy()]);

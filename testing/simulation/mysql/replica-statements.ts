@@ -60,6 +60,15 @@ export const stopReplica: Handler = (mysqld, session, { sql, done }) => {
   system.timeline.after(stopDelayMs, stop, mysqld.process);
 };
 
+/** Models RESET REPLICA, which discards the relay log and keeps the source. */
+export const resetReplica: Handler = ({ member, replication, system }, _, { done }) => {
+  if (replication.receiver !== 'off') return done(mustStop('IO'));
+  if (replication.applier.running) return done(mustStop('SQL'));
+  system.checks.dropped(member);
+  member.dropRelay();
+  return done(OK);
+};
+
 /** Models START REPLICA for the receiver, the applier or both. */
 export const startReplica: Handler = (mysqld, _, { sql, done }) => {
   const { replication, system, member } = mysqld;

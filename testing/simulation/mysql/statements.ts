@@ -57,7 +57,7 @@ import { killedWriters, listTransactions, listWriters } from './long-writer.ts';
 import { sampleLoad, whenAdmitted } from './overload.ts';
 import { type ServerSession, type Statement, OK, ModelError } from './protocol.ts';
 import { rotateRelayLog } from './relay-log.ts';
-import { changeSource, startReplica, stopReplica } from './replica-statements.ts';
+import { changeSource, resetReplica, startReplica, stopReplica } from './replica-statements.ts';
 import { listRequests, requestKill, setCommand } from './rewind.ts';
 import { asRow, statusOf } from './status-row.ts';
 import { setGlobal } from './variables.ts';
@@ -290,6 +290,7 @@ const CHANGES: readonly (readonly [beginning: string, Handler])[] = [
   ['SET GLOBAL gtid_purged = ?', addPurged],
   ['SET GLOBAL ', setGlobal],
   ['STOP REPLICA ', stopReplica],
+  ['RESET REPLICA ', resetReplica],
   ['START REPLICA ', startReplica],
   ['CHANGE REPLICATION SOURCE TO ', changeSource],
   ['CREATE DATABASE ', createDatabase],
