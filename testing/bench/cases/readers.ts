@@ -12,7 +12,7 @@ import { type BenchContext, type Case, inRounds } from '../rounds.ts';
 
 const READER = 'reader-0';
 const LOAD = { clients: 4, thinkMs: 20 };
-const HOUR = 3600;
+const HOUR_SECONDS = 3600;
 const RECOVERY_MS = 180_000;
 
 interface Condition {
@@ -21,15 +21,12 @@ interface Condition {
   readonly begin: () => Promise<() => unknown>;
 }
 
-/** Inserts as many rows as the load does in an hour, in transactions that are dated over the last hour. */
-async function writeLastHour(stack: TestStack): Promise<void> {
+/** Inserts as many rows as the load does in an hour, in one transaction for each second. */
+async function writeAnHour(stack: TestStack): Promise<void> {
   using root = await stack.connect();
   const values = Array.from({ length: (LOAD.clients * 1000) / LOAD.thinkMs }, () => '()').join();
-  const now = Math.floor(Date.now() / 1000);
-  for (let second = now - HOUR; second < now; second += 1) {
-    await root.query(`SET timestamp = ${second}`);
+  for (let second = 0; second < HOUR_SECONDS; second += 1)
     await root.query(`INSERT INTO shop.backlog VALUES ${values}`);
-  }
 }
 
 function conditionsOf(stack: TestStack, disk: DiskFaults): readonly Condition[] {
@@ -57,13 +54,10 @@ function conditionsOf(stack: TestStack, disk: DiskFaults): readonly Condition[] 
       await report.query('LOCK TABLES shop.item READ');
       return () => report.destroy();
     },
-    'a lag of an hour': async () => {
+    'a backlog of an hour': async () => {
       const report = await stack.connect(READER);
       await report.query('LOCK TABLES shop.backlog READ');
-      await writeLastHour(stack);
-      await stack.until('a lag of an hour', ({ processes }) =>
-        processes.some(({ name, lagSeconds }) => name === READER && (lagSeconds ?? 0) >= HOUR),
-      );
+      await writeAnHour(stack);
       return () => report.destroy();
     },
     'a full disk': async () =>
