@@ -89,12 +89,16 @@ function gatewayOf({ platform }: Context, control: MemberControl): Required<Dono
  * Deletes the relay log, and leaves both replication threads stopped. MySQL verifies the gateway's
  * certificate against the CA, but not its name, which lacks the address of a load balancer.
  */
-async function changeSource(context: Context, control: MemberControl): Promise<void> {
+async function changeSource(
+  context: Context,
+  control: MemberControl,
+  hasFailed = false,
+): Promise<void> {
   const { host, port, login, caFile } = gatewayOf(context, control);
   await killBusyApplier(control, context.clock);
   await control.stopReplica();
   // The applier's metadata can name a missing relay log, as after a clone. Only this statement clears it.
-  if ((await control.status()).applier.error !== '') await control.replicate('RESET REPLICA');
+  if (hasFailed) await control.replicate('RESET REPLICA');
   await control.replicate(
     `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?,
     SOURCE_PASSWORD = ?, SOURCE_SSL = 1, SOURCE_SSL_CA = ?, SOURCE_SSL_VERIFY_SERVER_CERT = 0,
@@ -119,7 +123,7 @@ async function followPeer(
   // A power loss can damage the relay log, so a failed applier first gets a new one.
   const hasFailed = before.applier.error !== '';
   const isRenewed = receives && (hasFailed || !follows(before, gatewayOf(context, control)));
-  if (!before.receiver.isToPeer || isRenewed) await changeSource(context, control);
+  if (!before.receiver.isToPeer || isRenewed) await changeSource(context, control, hasFailed);
   // A standby acknowledges no commit, so its relay log needs no syncs.
   await control.run('SET GLOBAL sync_relay_log = 0');
   if (before.offline) await control.openAsReplica();
