@@ -96,6 +96,8 @@ export interface MemberStatus {
   readonly superReadOnly: boolean;
   /** offline_mode: no client can log in. */
   readonly offline: boolean;
+  /** Its supervisor has closed it, and is about to stop it. */
+  readonly isStopping?: true;
   /** The member is a semisynchronous source: its commits wait for acknowledgments. */
   readonly source: boolean;
   /**

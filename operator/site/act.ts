@@ -126,7 +126,7 @@ async function followPeer(
   if (!before.receiver.isToPeer || isRenewed) await changeSource(context, control, hasFailed);
   // A standby acknowledges no commit, so its relay log needs no syncs.
   await control.run('SET GLOBAL sync_relay_log = 0');
-  if (before.offline) await control.openAsReplica();
+  if (before.offline && !before.isStopping) await control.openAsReplica();
   await control.startApplier(await control.status());
   if (receives) await control.startReceiver();
   if (!context.platform.initialized()) await context.platform.markInitialized();

@@ -28,8 +28,9 @@ close_clients() {
   # offline_mode disconnects ordinary clients, but neither holdfast's privileged accounts nor
   # administrators. Replicas stay connected to receive the last commits.
   # The list in INFORMATION_SCHEMA needs a temporary table, which can crash mysqld on a full disk.
-  sessions=$(query 'SET GLOBAL offline_mode = ON; SELECT CONNECTION_ID(); SHOW PROCESSLIST') ||
-    return 1
+  # The timeout, a second below its default, tells the operator not to open this replica again.
+  sessions=$(query 'SET GLOBAL rpl_stop_replica_timeout = 31535999, GLOBAL offline_mode = ON;
+    SELECT CONNECTION_ID(); SHOW PROCESSLIST') || return 1
   kills=$(printf '%s\n' "$sessions" | kill_statements) || return 1
   case $kills in
     '') return 0 ;;

@@ -363,7 +363,8 @@ async function catchUp(context: Context, task: Reseeding, source: MemberStatus):
     );
   }
   await enterMode(context, task);
-  if (status.offline) await control.openAsReplica();
+  // The gateways would take the connections that an open member has closed for killed ones.
+  if (status.offline && !status.isStopping) await control.openAsReplica();
   await control.warmReplicationLogin();
 }
 

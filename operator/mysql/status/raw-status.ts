@@ -25,6 +25,7 @@ export interface RawStatus {
   readonly readOnly: number;
   readonly superReadOnly: number;
   readonly offline: number;
+  readonly stopTimeout?: number;
   readonly source: number;
   readonly trace: number;
   readonly sourceTrace?: number;

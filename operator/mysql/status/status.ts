@@ -107,6 +107,7 @@ const statement = (row: string): string =>
     readOnly: '@@global.read_only',
     superReadOnly: '@@global.super_read_only',
     offline: '@@global.offline_mode',
+    stopTimeout: '@@global.rpl_stop_replica_timeout',
     source: '@@global.rpl_semi_sync_source_enabled',
     trace: '@@global.rpl_semi_sync_replica_trace_level',
     sourceTrace: '@@global.rpl_semi_sync_source_trace_level',
@@ -190,6 +191,9 @@ async function queryStatus(
  */
 export const WROTE = 33;
 
+/** The value that `close-clients.sh` gives to `rpl_stop_replica_timeout`, as a flag. */
+const STOPPING = 31_535_999;
+
 const NO_RECEIVER: RawReceiver = {
   state: 'OFF',
   host: '',
@@ -248,6 +252,7 @@ function readStatus(raw: RawStatus, members: number, routes: readonly ProxyRoute
     readOnly: raw.readOnly !== 0,
     superReadOnly: raw.superReadOnly !== 0,
     offline: raw.offline !== 0,
+    ...(raw.stopTimeout === STOPPING && { isStopping: true }),
     source: raw.source !== 0,
     wroteSinceStart,
     acknowledges: raw.durable.rpl_semi_sync_replica_enabled === 1,
