@@ -8,6 +8,7 @@ import {
   CONNECTIONS,
   connectionsFor,
   policiesFor,
+  EXPORTER_CONNECTION,
   READER_CONNECTIONS,
 } from './network.ts';
 
@@ -70,7 +71,7 @@ test('egress to the backup repository is allowed only on the port in its URL', (
 test('docs/internals/pods.md lists exactly the allowed connections', () => {
   const text = readFileSync(join(import.meta.dirname, '../docs/internals/pods.md'), 'utf8');
   const shown = text.split('\n').filter((row) => /^\| \S+ \| \S+ \| \d+ \|/.test(row));
-  const rows = [...CONNECTIONS, ...BACKUP_CONNECTIONS, ...READER_CONNECTIONS]
+  const rows = [...CONNECTIONS, ...BACKUP_CONNECTIONS, ...READER_CONNECTIONS, EXPORTER_CONNECTION]
     .filter(({ to }) => to !== 'name-server')
     .map(({ from, to, port, why }) => `| ${from} | ${to} | ${port} | ${why} |`);
   assert.deepEqual(shown, rows);

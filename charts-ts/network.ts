@@ -149,6 +149,14 @@ export const READER_CONNECTIONS: readonly Connection[] = [
   { from: 'node', to: 'reader', port: PORTS.readerStatus, why: 'probe' },
 ];
 
+/** The additional connection that `monitoring.mysqlExporter` allows. */
+export const EXPORTER_CONNECTION: Connection = {
+  from: 'metrics-client',
+  to: 'mysql',
+  port: PORTS.mysqlExporter,
+  why: 'metrics of mysqld_exporter',
+};
+
 const HTTPS_CONNECTION: Connection = {
   from: 'anyone',
   to: 'edge',
@@ -212,6 +220,7 @@ export const connectionsFor = ({
   restore,
   edge,
   gateway,
+  monitoring,
   readers,
   site,
   cluster,
@@ -238,6 +247,7 @@ export const connectionsFor = ({
     ? [...names('backup'), ...BACKUP_CONNECTIONS, ...toRepository('backup', backup)]
     : []),
   ...(readers.replicas > 0 ? [...names('reader'), ...READER_CONNECTIONS] : []),
+  ...(monitoring.mysqlExporter ? [EXPORTER_CONNECTION] : []),
   ...(site.peerPort === 0 ? [] : toOtherSite(site.peerPort)),
   ...toRepository('mysql', restore),
 ];

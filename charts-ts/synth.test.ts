@@ -166,9 +166,9 @@ test('every pod that connects to MySQL has the members in its hosts file', () =>
 
 test('the manifests contain commands that read the passwords, never the passwords themselves', () => {
   const passwords = [...JSON.stringify(all()).matchAll(/IDENTIFIED BY '(.*?)'/g)];
-  assert.equal(passwords.length, 6);
+  assert.equal(passwords.length, 7);
   for (const [, password = ''] of passwords) {
-    assert.match(password, /^\$\(password (holdfast_[a-z]+|root)\)$/);
+    assert.match(password, /^\$\((password (holdfast_[a-z]+|root)|cat \\"\$file\\")\)$/);
   }
 });
 

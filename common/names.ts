@@ -48,6 +48,12 @@ export const FOLLOWER_USER = 'holdfast_follower';
  */
 export const READER_USER = 'holdfast_reader';
 
+/**
+ * The account of mysqld_exporter. Each member creates it outside replication, and accepts it only
+ * from its own host.
+ */
+export const MONITOR_USER = 'holdfast_monitor';
+
 /** The role with the privileges that bypass replication. root activates it with `SET ROLE ALL`. */
 export const UNSAFE_ROLE = 'holdfast_unsafe';
 

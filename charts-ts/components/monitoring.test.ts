@@ -73,6 +73,11 @@ for (const [what, layer, expected] of [
     ['backup:8080', 'gateway:9090', 'maintenance:9090', 'operator:8080', 'web:9090'],
   ],
   [
+    'mysqld_exporter',
+    { databaseOnly: true, monitoring: { mysqlExporter: true } },
+    ['backup:8080', 'gateway:9090', 'maintenance:9090', 'mysql:9104', 'operator:8080'],
+  ],
+  [
     'databaseOnly',
     { databaseOnly: true },
     ['backup:8080', 'gateway:9090', 'maintenance:9090', 'operator:8080'],

@@ -25,6 +25,7 @@ import { USERS } from '../../common/names.ts';
 import { ROOT } from '../../common/paths.ts';
 import {
   accountStatements,
+  monitorStatements,
   NO_ACCOUNTS,
   requirementStatement,
   type Account,
@@ -63,6 +64,13 @@ import {
 import { identityOf, restoring } from './backup.ts';
 import { MYSQL_USER } from './in-mysql-image.ts';
 import {
+  EXPORTER_MOUNT,
+  EXPORTER_VOLUME,
+  exporterContainer,
+  PASSWORD_FILE,
+  PASSWORD_FILE_VARIABLE,
+} from './mysql-exporter.ts';
+import {
   READINESS_MOUNT,
   READINESS_PROBE,
   READINESS_VARIABLES,
@@ -86,12 +94,23 @@ function accountsScript(): string {
     ACCOUNTS.map((account) => [account, `$(password ${keyOf(account)})`]),
   ) as Record<Account, string>;
   const statements = initFile({
-    accounts: accountStatements(variables, `${requirementStatement('SSL')};`),
+    accounts: `${accountStatements(variables, `${requirementStatement('SSL')};`)}\n$(monitor_account)`,
     defaultZone: `\${${DEFAULT_ZONE_VARIABLE}:-}`,
   });
   // The shell would replace the delimiter $$ with its process ID.
   const escaped = statements.replaceAll('$$', () => String.raw`\$\$`);
-  return `# Statements for each start, which make accounts that are missing.
+  return `# The account of the pod's exporter, if it has one. Its password lasts as long as the pod.
+monitor_account() {
+  file=\${${PASSWORD_FILE_VARIABLE}:-}
+  [ -n "$file" ] || return 0
+  if [ ! -s "$file" ]; then
+    head -c 24 /dev/urandom | base64 >"$file.new" && mv "$file.new" "$file" || return 0
+  fi
+  cat <<STATEMENTS
+${monitorStatements('$(cat "$file")')}
+STATEMENTS
+}
+# Statements for each start, which make accounts that are missing.
 accounts() {
   cat <<STATEMENTS
 ${escaped}STATEMENTS
@@ -209,6 +228,9 @@ const environmentOf = ({ namespace, cluster }: Settings): V1EnvVar[] => [
   variable('MYSQL_REPLICATION_USER', USERS.replication),
 ];
 
+const withExporter = <T>({ monitoring }: Settings, part: T): readonly T[] =>
+  monitoring.mysqlExporter ? [part] : [];
+
 const containerOf = (settings: Settings): V1Container => ({
   ...containerBasics(settings, 'mysql', settings.mysql.resources),
   name: 'mysql',
@@ -218,6 +240,7 @@ const containerOf = (settings: Settings): V1Container => ({
     variable('WARM_UP_SECONDS', settings.mysql.warmUpSeconds),
     ...READINESS_VARIABLES,
     ...optionsOf(settings),
+    ...withExporter(settings, PASSWORD_FILE),
   ],
   ports: [
     { name: 'mysql', containerPort: PORTS.mysql },
@@ -234,6 +257,7 @@ const containerOf = (settings: Settings): V1Container => ({
     PASSWORDS_MOUNT,
     CERTIFICATE_MOUNT,
     READINESS_MOUNT,
+    ...withExporter(settings, EXPORTER_MOUNT),
   ],
 });
 
@@ -249,7 +273,11 @@ function podOf(settings: Settings, ofFirstShard?: Settings['restore']): V1PodSpe
     ...(initContainers.length === 0 ? {} : { initContainers }),
     hostAliases: [syncProxyAlias(settings)],
     // The kubelet starts containers in this order, so mysqld does not wait for the proxy's image.
-    containers: [containerOf(settings), syncProxyContainer(settings, DATA_MOUNT)],
+    containers: [
+      containerOf(settings),
+      syncProxyContainer(settings, DATA_MOUNT),
+      ...withExporter(settings, exporterContainer(settings)),
+    ],
     volumes: [
       settingsVolume('mysql'),
       passwordsVolume(ACCOUNTS.map(keyOf)),
@@ -258,6 +286,7 @@ function podOf(settings: Settings, ofFirstShard?: Settings['restore']): V1PodSpe
       scratch('tmp', '1Gi'),
       SYNC_PROXY_VOLUME,
       READINESS_VOLUME,
+      ...withExporter(settings, EXPORTER_VOLUME),
       ...volumes,
     ],
   };

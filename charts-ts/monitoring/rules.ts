@@ -9,7 +9,7 @@ interface Rule {
   readonly expr: string;
   readonly for?: string;
   readonly labels: Readonly<Record<string, string>>;
-  readonly annotations: { readonly summary: string; readonly runbook: string };
+  readonly annotations: { readonly summary: string; readonly runbook_url: string };
 }
 
 /** A Prometheus rule file. The `spec` of a PrometheusRule has the same shape. */
@@ -55,7 +55,7 @@ function rulesOf(settings: Settings, group: Group, speedup: number): RuleFile['g
     labels: { namespace, severity, ...(shard !== undefined && { shard: String(shard) }) },
     annotations: {
       summary: shard === undefined ? summary : `Shard ${shard}: ${summary}`,
-      runbook: `docs/guides/monitoring.md#${name.toLowerCase()}`,
+      runbook_url: `${settings.monitoring.runbookUrl}#${name.toLowerCase()}`,
     },
   }));
   return { name: `${APP}-${group.name}`, rules };

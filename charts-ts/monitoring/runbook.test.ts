@@ -25,3 +25,16 @@ test('the table of alerts shows the severity and the duration of each rule', () 
     rules.map((rule) => [rule.alert, rule.labels['severity'], rule.for ?? '']),
   );
 });
+
+test("each alert's runbook_url is monitoring.runbookUrl with the anchor of its section", () => {
+  const own = settingsFrom([{ monitoring: { runbookUrl: 'https://wiki.example/holdfast' } }]);
+  const [first] = ruleFile(own, 'shop').groups.flatMap((group) => group.rules);
+  assert.equal(
+    first?.annotations.runbook_url,
+    'https://wiki.example/holdfast#holdfastwritesunavailable',
+  );
+  assert.throws(
+    () => settingsFrom([{ monitoring: { runbookUrl: 'https://wiki.example/#alerts' } }]),
+    /expected a URL without spaces, braces or a # fragment/,
+  );
+});

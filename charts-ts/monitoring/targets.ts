@@ -9,10 +9,18 @@ import { shardNamespace } from '../../common/deployment/shard-names.ts';
  */
 
 /** A workload that serves metrics. */
-export type Component = 'operator' | 'gateway' | 'reader' | 'web' | 'backup' | 'maintenance';
+export type Component =
+  | 'mysql'
+  | 'operator'
+  | 'gateway'
+  | 'reader'
+  | 'web'
+  | 'backup'
+  | 'maintenance';
 
 /** The name of each component's metrics port in its pod. */
 export const PORT_NAMES: Readonly<Record<Component, string>> = {
+  mysql: 'metrics',
   operator: 'operator',
   gateway: 'metrics',
   reader: 'metrics',
@@ -41,6 +49,7 @@ export function furtherShard({ namespace, databaseOnly, gateway }: Settings): nu
  */
 export const componentsOf = (settings: Settings): readonly Component[] => [
   'operator',
+  ...(settings.monitoring.mysqlExporter ? (['mysql'] as const) : []),
   ...(settings.gateway.replicas === 0 ? [] : (['gateway'] as const)),
   ...(settings.readers.replicas === 0 ? [] : (['reader'] as const)),
   ...(settings.databaseOnly ? [] : (['web'] as const)),
@@ -50,7 +59,7 @@ export const componentsOf = (settings: Settings): readonly Component[] => [
 
 /** Whether each shard runs its own instance of the component. */
 export const isPerShard = (component: Component): boolean =>
-  component === 'operator' || component === 'backup';
+  component === 'mysql' || component === 'operator' || component === 'backup';
 
 /**
  * The components that Prometheus scrapes in one shard, and the `namespace` label of their metrics.

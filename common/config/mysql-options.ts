@@ -21,6 +21,10 @@ export const PROTECTED_OPTIONS: readonly ProtectedOptions[] = [
   ),
   group('it follows `mysql.durability`, which you can set instead', 'sync_relay_log'),
   group(
+    'it would lock out every client without TLS at once: set `requireTls: true` on entries of `databases` and `accounts` instead',
+    'require_secure_transport',
+  ),
+  group(
     'it could make the members diverge, or stop replication',
     `
     binlog_checksum binlog_do_db binlog_format binlog_ignore_db binlog_row_image default_storage_engine
@@ -48,7 +52,7 @@ export const PROTECTED_OPTIONS: readonly ProtectedOptions[] = [
     `
     admin_* basedir bind_address chroot clone clone_ssl_* create_admin_listener_thread daemonize datadir defaults_* help
     init_file initialize* innodb innodb_*_dir innodb_*directory innodb_directories log_error name_resolve networking
-    no_defaults pid_file plugin_dir plugin_load port print_defaults report_* require_secure_transport server_id socket ssl_ca ssl_cert ssl_key
+    no_defaults pid_file plugin_dir plugin_load port print_defaults report_* server_id socket ssl_ca ssl_cert ssl_key
     tmpdir upgrade user validate_config version`,
   ),
 ];

@@ -58,6 +58,7 @@ ${table('local')}
 | 0 to 2, 10 to 12 | MySQL members, and their admin ports |
 | 6, 7 | the gateway's read-write and read-only ports, by default |
 | 20 to 28, 30 to 38 | Redis servers, Sentinels |
+| 20 to 22 on 127.0.0.2 | [mysqld_exporter](../guides/monitoring.md#mysqls-own-metrics) |
 | 29, 39, 78 | gateway metrics |
 | 40 to 49, then 3 to 5, 8, 9, 13 to 19 | API processes |
 | 50 to 59, then 61 to 69, 73 to 75 | their metrics |

@@ -293,6 +293,10 @@ export const SCHEMA = section({
         'Image of keepalived and its agent, only for `edge.virtualIp`.',
       ),
       mysql: image('mysql:9.7', 'Image of MySQL.'),
+      mysqlExporter: image(
+        'quay.io/prometheus/mysqld-exporter:v0.21.0',
+        'Image of mysqld_exporter, only for `monitoring.mysqlExporter`. It needs a shell.',
+      ),
       redis: image('redis:8.10', 'Image of Redis and Sentinel.'),
       nginx: image('nginx:1.30', 'Image of nginx.'),
       restic: image('restic/restic:0.18.1', 'Image of restic, only for backup and restore.'),

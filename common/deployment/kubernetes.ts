@@ -208,6 +208,8 @@ export const MIGRATION_SECRET = 'holdfast-migration';
 
 /** The name of the sync proxy's container in a MySQL pod. */
 export const SYNC_PROXY = 'sync-proxy';
+/** The name of mysqld_exporter's container in a MySQL pod. */
+export const EXPORTER = 'mysqld-exporter';
 
 /** Ports inside the cluster. */
 export const PORTS = {
@@ -215,6 +217,7 @@ export const PORTS = {
   mysqlAdmin: 33_062,
   /** The sync proxy's status port. Replication channels store the next two, so it must not change. */
   syncProxy: 3310,
+  mysqlExporter: 9104,
   gateway: 3306,
   gatewayRead: 3307,
   gatewayMetrics: 9090,

@@ -4,6 +4,7 @@ import type { HistoryEntry, Layer } from './entry.ts';
 const LAYER_OF: ReadonlyMap<string, Layer> = new Map([
   ['mysql', 'mysql'],
   ['sync', 'mysql'],
+  ['exporter', 'mysql'],
   ['operator', 'operator'],
   ['gateway', 'gateway'],
   ['reader', 'reader'],

@@ -8,7 +8,7 @@ import {
 import { TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
 import { ProtocolError } from '../../common/errors/protocol-error.ts';
-import { FOLLOWER_USER, USERS } from '../../common/names.ts';
+import { FOLLOWER_USER, MONITOR_USER, USERS } from '../../common/names.ts';
 import { ServerError } from '../errors.ts';
 import type { ServedCertificate } from '../listener/certificate.ts';
 import type { Account } from '../members/backend.ts';
@@ -36,7 +36,12 @@ const PASSWORD_BYTES = 256;
 /** The number of cached passwords per account. An account has two during a rotation. */
 const PASSWORDS_KEPT = 2;
 
-const INTERNAL_USERS: readonly string[] = ['root', FOLLOWER_USER, ...Object.values(USERS)];
+const INTERNAL_USERS: readonly string[] = [
+  'root',
+  FOLLOWER_USER,
+  MONITOR_USER,
+  ...Object.values(USERS),
+];
 
 /**
  * Builds the "Access denied" error. As in MySQL, the error does not say why the login failed. The

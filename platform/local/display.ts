@@ -52,11 +52,12 @@ function printEvents(
   });
 }
 
-/** With the sync proxies, the table would leave no room for events on a terminal of 24 rows. */
-const withoutHealthyProxies = (status: StackStatus): StackStatus => ({
+/** With the members' helpers, the table would leave no room for events on a terminal of 24 rows. */
+const withoutHealthyHelpers = (status: StackStatus): StackStatus => ({
   ...status,
   processes: status.processes.filter(
-    ({ kind, state, health }) => kind !== 'sync' || state !== 'running' || health === 'silent',
+    ({ kind, state, health }) =>
+      !['sync', 'exporter'].includes(kind) || state !== 'running' || health === 'silent',
   ),
 });
 
@@ -75,7 +76,7 @@ const contentOf = (status: StackStatus): unknown => [
 
 const drawStatus = (stack: Shown, screen: Screen, signal: AbortSignal): Promise<void> =>
   refresh(AT_REST_MS.table, signal, async () => {
-    const status = withoutHealthyProxies(await stack.status());
+    const status = withoutHealthyHelpers(await stack.status());
     let events = Math.min(status.events.length, screen.rows);
     const lines = (): readonly string[] => statusLines(status, { events, members: 'hidden' });
     while (events > 0 && !screen.fits(lines())) events -= 1;

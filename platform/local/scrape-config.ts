@@ -3,15 +3,21 @@ import { jobOf, shardsOf, type Component } from '../../charts-ts/monitoring/targ
 import { shardBasePort } from '../../common/config/sections/shards.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { LOOPBACK } from '../../common/names.ts';
-import { portsFrom, readersFrom } from './stack/layout.ts';
+import { exportersFrom, portsFrom, readersFrom } from './stack/layout.ts';
 
 type Processes = readonly (readonly [name: string, port: number, host?: string])[];
 
 function localProcesses(settings: Settings, shard: number): Record<Component, Processes> {
-  const ports = portsFrom(shardBasePort(settings.local.basePort, shard));
+  const base = shardBasePort(settings.local.basePort, shard);
+  const ports = portsFrom(base);
   const numbered = (name: string, length: number, portOf: (index: number) => number): Processes =>
     Array.from({ length }, (_, index) => [`${name}-${index}`, portOf(index)]);
   return {
+    mysql: exportersFrom(base, settings).map(({ index, port, host }) => [
+      `mysql-${index}`,
+      port,
+      host,
+    ]),
     operator: [['operator', ports.operator]],
     gateway: numbered('gateway', settings.gateway.replicas, ports.gatewayMetrics),
     reader: readersFrom(settings.local.basePort, settings.readers.replicas).map(

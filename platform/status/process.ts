@@ -4,6 +4,7 @@ import type { MemberProgress } from '../../common/health/member-progress.ts';
 export type ProcessKind =
   | 'mysql'
   | 'sync'
+  | 'exporter'
   | 'redis'
   | 'sentinel'
   | 'web'

@@ -41,6 +41,7 @@ const SHOWN_ORDER = [
   'sentinel',
   'mysql',
   'sync',
+  'exporter',
   'reader',
   'operator',
   'maintenance',

@@ -28,6 +28,7 @@ describe('a Helm release', NEEDS_HELM, () => {
     values = {
       databases: { shop: { copyTo: [application.kubectl.namespace] } },
       gateway: { graceSeconds: 30 },
+      monitoring: { mysqlExporter: true },
     };
     await release.deploy('install', values);
     await release.waitFor('Ready');
@@ -76,6 +77,38 @@ describe('a Helm release', NEEDS_HELM, () => {
       1000,
     );
   });
+
+  test(
+    "exports MySQL's metrics, and a killed exporter leaves its member ready",
+    LIMIT,
+    async () => {
+      const pod = await release.primary();
+      const isExported = async () => {
+        const get = `exec 3<>/dev/tcp/127.0.0.1/9104 && printf "GET /metrics HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3`;
+        return /^mysql_up 1$/m.test(
+          await release.exec({ pod, container: 'mysql' }, `bash -c '${get}'`),
+        );
+      };
+      const readiness = async () =>
+        (await release.get('pods', pod)).status.conditions.find(({ type }) => type === 'Ready');
+      await release.until('The metrics', isExported, 500);
+      const earlier = await readiness();
+      assert.equal(earlier.status, 'True');
+      const exporter = { pod, container: 'mysqld-exporter' };
+      await release.exec(
+        exporter,
+        'kill -KILL $(grep -l mysqld_exporter /proc/[0-9]*/comm | cut -d/ -f3)',
+      );
+      await release.until(
+        'The restart of the exporter',
+        async () =>
+          /exited with code 137/.test(await release.run(['logs', pod, '-c', exporter.container])) &&
+          (await isExported()),
+        500,
+      );
+      assert.deepEqual(await readiness(), earlier);
+    },
+  );
 
   slowTest('adds and removes a reader, which follows a failover', LIMIT, async () => {
     const pods = async () =>

@@ -2,6 +2,7 @@
 import { CACHE_DIR } from '../../common/paths.ts';
 import type { FetchOptions } from '../../platform/local/programs/fetch.ts';
 import {
+  findExporter,
   findPrograms,
   findPrometheus,
   findRestic,
@@ -22,5 +23,8 @@ const versions = [
   `restic ${restic.version}`,
 ];
 if (process.argv.includes('--prometheus'))
-  versions.push(`Prometheus ${(await findPrometheus(options)).prometheus.version}`);
+  versions.push(
+    `Prometheus ${(await findPrometheus(options)).prometheus.version}`,
+    `mysqld_exporter ${(await findExporter(options)).version}`,
+  );
 process.stdout.write(`programs: ${versions.join(', ')}\n`);

@@ -1,4 +1,11 @@
-import { DATABASE, OPERATOR_DATABASE, UNSAFE_ROLE, USERS } from '../../names.ts';
+import {
+  DATABASE,
+  LOOPBACK,
+  MONITOR_USER,
+  OPERATOR_DATABASE,
+  UNSAFE_ROLE,
+  USERS,
+} from '../../names.ts';
 
 /** The purpose of an account in {@link USERS}, or root. */
 export type Account = keyof typeof USERS | 'root';
@@ -163,6 +170,20 @@ const ROOT_GRANTS = [
   ...TIME_ZONE_TABLES.map((table) => `GRANT INSERT, DELETE, DROP, ALTER ON ${table} TO ${ROOT};`),
 ];
 
+const MONITOR = `'${MONITOR_USER}'@'${LOOPBACK}'`;
+
+/**
+ * Builds the statements that create the account of mysqld_exporter, after {@link accountStatements}.
+ * It can neither read nor lock a table, and `offline_mode` disconnects it like any client.
+ */
+export const monitorStatements = (password: string): string =>
+  [
+    `CREATE USER ${MONITOR} IDENTIFIED BY ${quoted(password)} WITH MAX_USER_CONNECTIONS 6 PASSWORD EXPIRE NEVER;`,
+    // SYSTEM_USER prevents administrators from altering the account. That statement would stop
+    // replication on a member that lacks it.
+    `GRANT PROCESS, REPLICATION CLIENT, SYSTEM_USER ON *.* TO ${MONITOR};`,
+  ].join('\n');
+
 /** The `--init-file` for initializing a data directory. It leaves no account that can log in. */
 export const NO_ACCOUNTS = `DROP USER ${ROOT};`;
 
@@ -195,6 +216,8 @@ export function accountStatements(
       ...grantsTo(account, GRANTS[account]),
     ]),
     PROVISIONING_GRANT,
+    // It may be left from an earlier start, or be cloned from another member.
+    `DROP USER IF EXISTS ${MONITOR};`,
     // Otherwise default_password_lifetime would one day stop replication and failovers.
     `ALTER USER ${ROOT}, ${NETWORK_ACCOUNTS} PASSWORD EXPIRE NEVER;`,
     requirement,

@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { diskProblem } from '../../errors/problem.ts';
 import { argvOf } from '../../system/run.ts';
-import { accountStatements, type Passwords } from './accounts.ts';
+import { accountStatements, monitorStatements, type Passwords } from './accounts.ts';
 import { runOnFiles } from './files.ts';
 import { initFile } from './init-file.ts';
 import { initializeMember, type Initialization } from './initialize.ts';
@@ -17,6 +17,8 @@ export const RESTART_CODE = 16;
 
 export interface MemberStart extends Omit<Initialization, 'lowerCaseNames'> {
   readonly passwords: Passwords;
+  /** The password of mysqld_exporter's account. Without it, there is no such account. */
+  readonly monitorPassword?: string | undefined;
   readonly settings: MemberSettings;
   /** The process that restarts mysqld after {@link RESTART_CODE}. */
   readonly supervisorPid: number;
@@ -53,8 +55,10 @@ export async function prepareMember(member: MemberStart): Promise<PreparedMember
     restoredPart(directory, 'options', settings.config),
     restoredPart(directory, 'zone', settings.config),
   ]);
+  const monitor =
+    member.monitorPassword === undefined ? [] : [monitorStatements(member.monitorPassword)];
   const statements = initFile({
-    accounts: accountStatements(passwords),
+    accounts: [accountStatements(passwords), ...monitor].join('\n'),
     defaultZone: defaultZoneStatements(settings.config) || restoredZone,
   });
   try {

@@ -31,6 +31,7 @@ export const NAMES = {
   nftables: ['nft'],
   iproute2: ['ip'],
   prometheus: ['prometheus', 'promtool'],
+  'mysqld-exporter': ['prometheus-mysqld-exporter'],
   haproxy: ['haproxy'],
   'mysql-router': ['mysqlrouter', 'mysqlrouter_keyring'],
 } as const;

@@ -3,7 +3,8 @@ import { run, RunError, type Program } from '../../system/run.ts';
 /**
  * A third-party product whose programs holdfast runs. restic stores backups. wrk and sysbench
  * generate load. keepalived, nftables and iproute2 provide the virtual IP. Prometheus tests the
- * alerts. HAProxy and MySQL Router are benchmarked against the gateway.
+ * alerts. mysqld_exporter serves MySQL's metrics. HAProxy and MySQL Router are benchmarked
+ * against the gateway.
  */
 export type Product =
   | 'mysql'
@@ -16,6 +17,7 @@ export type Product =
   | 'nftables'
   | 'iproute2'
   | 'prometheus'
+  | 'mysqld-exporter'
   | 'haproxy'
   | 'mysql-router';
 
@@ -33,6 +35,8 @@ export const MINIMUM: Readonly<Record<Product, readonly [number, number]>> = {
   nftables: [1, 0],
   iproute2: [5, 0],
   prometheus: [2, 42],
+  // Earlier versions send SHOW SLAVE STATUS, which MySQL 8.4 has removed.
+  'mysqld-exporter': [0, 16],
   haproxy: [2, 4],
   'mysql-router': [8, 4],
 };
@@ -49,6 +53,7 @@ export const TITLE: Readonly<Record<Product, string>> = {
   nftables: 'nftables',
   iproute2: 'iproute2',
   prometheus: 'Prometheus',
+  'mysqld-exporter': 'mysqld_exporter',
   haproxy: 'HAProxy',
   'mysql-router': 'MySQL Router',
 };
@@ -65,6 +70,7 @@ const VERSION_PATTERNS: Readonly<Record<Product, RegExp>> = {
   iproute2: /^ip utility, iproute2-(\d+\.\d+\.\d+)/,
   haproxy: /^HAProxy version (\d+\.\d+\.\d+)/,
   'mysql-router': /\bVer (\d+\.\d+\.\d+)/,
+  'mysqld-exporter': /^\S*mysqld.exporter, version (\d+\.\d+\.\d+)/,
   prometheus: /^prom(?:etheus|tool), version (\d+\.\d+\.\d+)/,
 };
 
@@ -89,6 +95,7 @@ const VERSION: Readonly<Record<Product, string>> = {
   nftables: '--version',
   iproute2: '-V',
   prometheus: '--version',
+  'mysqld-exporter': '--version',
   haproxy: '-v',
   'mysql-router': '--version',
 };

@@ -168,6 +168,9 @@ spec:
                     mysql:
                       description: 'Image of MySQL. Default: "mysql:9.7".'
                       type: string
+                    mysqlExporter:
+                      description: 'Image of mysqld_exporter, only for `monitoring.mysqlExporter`. It needs a shell. Default: "quay.io/prometheus/mysqld-exporter:v0.21.0".'
+                      type: string
                     redis:
                       description: 'Image of Redis and Sentinel. Default: "redis:8.10".'
                       type: string
@@ -596,6 +599,12 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                   properties:
+                    mysqlExporter:
+                      description: "Runs Prometheus's mysqld_exporter beside each member. A change restarts the members. Default: false."
+                      type: boolean
+                    runbookUrl:
+                      description: "Where your team reads the runbook. An alert's `runbook_url` is this URL with the anchor of its section. Default: \"docs/guides/monitoring.md\"."
+                      type: string
                     prometheusNamespace:
                       description: 'The namespace of Prometheus. The network policies let its pods reach the metrics ports. Default: "".'
                       type: string

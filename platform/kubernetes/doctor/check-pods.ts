@@ -1,5 +1,5 @@
 import type { CoreV1Event, V1ContainerStatus } from '@kubernetes/client-node';
-import { SYNC_PROXY, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
+import { EXPORTER, SYNC_PROXY, WORKLOADS } from '../../../common/deployment/kubernetes.ts';
 import { error, orOk, sentence, warning, type Finding } from '../../doctor/finding.ts';
 import {
   componentOf,
@@ -49,6 +49,7 @@ const IMAGES: Readonly<Record<string, string>> = {
   sentinel: 'redis',
   edge: 'nginx',
   'copy-restic': 'restic',
+  [EXPORTER]: 'mysqlExporter',
 };
 
 const kubectlFor = ({ metadata }: Pod): string => `kubectl -n ${metadata.namespace ?? ''}`;
@@ -110,7 +111,7 @@ function unpulled(pod: Pod, { events }: Evidence): Trouble | undefined {
 }
 
 function memoryRemedy(component: string, container: string): string {
-  if (container === SYNC_PROXY)
+  if (container === SYNC_PROXY || container === EXPORTER)
     return 'Its limit is fixed. Check whether the node ran out of memory, and otherwise report a bug.';
   const isMigration = component === WORKLOADS.operator && container !== WORKLOADS.operator;
   const setting = isMigration ? 'operator.migrationResources' : resourcesSetting(component);

@@ -23,6 +23,7 @@ const PACKAGES: Readonly<Record<Product, readonly string[]>> = {
   nftables: ['^nftables$'],
   iproute2: ['^iproute2$'],
   prometheus: ['^prometheus$'],
+  'mysqld-exporter': ['^prometheus-mysqld-exporter$'],
   haproxy: ['^haproxy$'],
   'mysql-router': ['^mysql-router(-community)?$'],
 };

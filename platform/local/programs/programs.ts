@@ -7,6 +7,7 @@ import {
   findInstalled,
   type MysqlPrograms,
   NAMES,
+  programsOnPath,
 } from '../../../common/servers/programs/installed.ts';
 import { MINIMUM, TITLE, type Product } from '../../../common/servers/programs/version.ts';
 import type { Program } from '../../../common/system/run.ts';
@@ -121,6 +122,18 @@ export async function findPrometheus(
 ): Promise<{ readonly prometheus: Program; readonly promtool: Program }> {
   const take = await findAll(['prometheus'], options);
   return { prometheus: take('prometheus', 'prometheus'), promtool: take('prometheus', 'promtool') };
+}
+
+/**
+ * Finds mysqld_exporter under its upstream name or under Debian's, or else downloads it.
+ * @throws Problem that says how to install it
+ */
+export async function findExporter(options: FetchOptions = SILENTLY): Promise<Program> {
+  const product = 'mysqld-exporter';
+  const upstream = await programsOnPath(product, ['mysqld_exporter'], options.signal);
+  return (
+    upstream?.['mysqld_exporter'] ?? (await findAll([product], options))(product, NAMES[product][0])
+  );
 }
 
 /**

@@ -13,6 +13,7 @@ import { prepareGatewayTls } from '../gateway/tls.ts';
 import { dataVersion, refuseOlderPatch } from '../mysql/data-version.ts';
 import { checkNameCase, usesLowerCaseNames } from '../mysql/name-case.ts';
 import {
+  findExporter,
   findMysql,
   findPrograms,
   findRestic,
@@ -34,7 +35,7 @@ import { mysqlOf, readUpgrade, upgradeAtStart, writeUpgrade } from '../upgrade/r
 import { openVirtualNetwork } from '../virtual-ip/network.ts';
 import { openDataDirectory, readSecrets } from './data-directory.ts';
 import { claimPorts, requireFree } from './free-ports.ts';
-import { baseOf, numbered, pathsIn, portsFrom, readerPorts } from './layout.ts';
+import { baseOf, exportersFrom, numbered, pathsIn, portsFrom, readerPorts } from './layout.ts';
 import { prepareBackups, validateForMembers } from './reload.ts';
 import type { StackDependencies } from './specs/dependencies.ts';
 import { mysqlStop } from './specs/mysql.ts';
@@ -64,6 +65,7 @@ export async function bringUp(options: BringUp): Promise<Stack> {
       : await prepareEdge(dataDir, config.settings);
     await checkGateway(config.settings);
     await requireFree(readerPorts(config.basePort, config.settings.readers.replicas));
+    await requireFree(exportersFrom(config.basePort, config.settings));
     const tlsWarning = await prepareGatewayTls(dataDir, config.settings);
     for (const warning of [httpsWarning, tlsWarning])
       if (warning !== undefined) stack.warnings.push(`Warning: ${warning}`);
@@ -188,6 +190,7 @@ async function find({
   const all = databaseOnly ? undefined : await findPrograms(options);
   const found = all ?? (await findMysql(options));
   if (backupMode(config.settings) === 'configured') await findRestic(options);
+  if (config.settings.monitoring.mysqlExporter) await findExporter(options);
   const others = all && `, Redis ${all.redisServer.version}, nginx ${all.nginx.version}`;
   progress.done('programs', `MySQL ${found.mysqld.version}${others ?? ''}`);
   return { programs: found, network };

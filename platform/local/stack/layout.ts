@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { Counts } from '../../../common/config/sections/counts.ts';
 import { READER_PORT_OFFSET } from '../../../common/config/sections/readers.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 import type { Endpoint, MemberAddress } from '../../../common/mysql/members.ts';
 import { SYNC_PROXY_PORTS } from '../../../common/mysql/sync-proxy.ts';
 import { LOOPBACK } from '../../../common/names.ts';
@@ -142,6 +143,17 @@ export const syncProxyPorts = (base: number): readonly (Endpoint & { readonly na
   syncProxiesFrom(base).flatMap((proxy) =>
     span(proxy.port, proxy.port + SYNC_PROXY_PORTS - 1).map((port) => ({ ...proxy, port })),
   );
+
+export interface LocalExporter extends Endpoint, NumberedProcess {}
+
+/** The addresses of the members' exporters, which do not fit into the stack's range either. */
+export const exportersFrom = (base: number, { monitoring }: Settings): readonly LocalExporter[] =>
+  (monitoring.mysqlExporter ? numbered('mysql') : []).map(({ index }) => ({
+    name: `exporter-${index}`,
+    index,
+    host: SYNC_PROXIES.host,
+    port: base + 20 + index,
+  }));
 
 export interface LocalReader extends Endpoint {
   readonly name: string;

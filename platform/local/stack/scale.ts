@@ -33,7 +33,14 @@ interface Scaling extends Pick<Host, 'supervisor' | 'signal'> {
   readonly report: Report;
 }
 
-const FIXED: readonly ProcessKind[] = ['mysql', 'sync', 'operator', 'backup', 'follower'];
+const FIXED: readonly ProcessKind[] = [
+  'mysql',
+  'sync',
+  'exporter',
+  'operator',
+  'backup',
+  'follower',
+];
 const BACKENDS: readonly ProcessKind[] = ['redis', 'sentinel', 'web', 'reader'];
 /**
  * The client-facing process kinds: nginx, the gateway, and the virtual IP's keepalived and relay.

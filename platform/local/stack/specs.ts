@@ -2,8 +2,9 @@ import { gatewayIndexes } from '../gateway.ts';
 import type { ProcessSpec } from '../supervisor/spec.ts';
 import { virtualIpSpecs } from '../virtual-ip/specs.ts';
 import { readSecrets } from './data-directory.ts';
-import { numbered, pathsIn, readersFrom } from './layout.ts';
+import { exportersFrom, numbered, pathsIn, readersFrom } from './layout.ts';
 import type { StackDependencies } from './specs/dependencies.ts';
+import { exporterSpec } from './specs/exporter.ts';
 import { mysqlSpec } from './specs/mysql.ts';
 import { nginxSpec } from './specs/nginx.ts';
 import { backupSpec, gatewaySpec, operatorSpec, syncProxySpec, webSpec } from './specs/programs.ts';
@@ -48,6 +49,7 @@ export function stackSpecs(parts: StackDependencies): readonly ProcessSpec[] {
   const all: readonly ((now: StackDependencies) => ProcessSpec)[] = [
     ...each(indexes('mysql'), mysqlSpec),
     ...each(numbered('mysql'), syncProxySpec),
+    ...each(exportersFrom(config.basePort, config.settings), exporterSpec),
     operatorSpec,
     ...(config.settings.backup.enabled ? [backupSpec] : []),
     ...each(gatewayIndexes(config.settings), gatewaySpec),

@@ -149,6 +149,8 @@ function roleOf(
       return 'serves';
     case 'sync':
       return 'syncs';
+    case 'exporter':
+      return 'metrics';
     case 'gateway':
       return 'proxy';
     case 'reader':

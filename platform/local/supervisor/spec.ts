@@ -9,6 +9,7 @@ export const STOP_ORDER: readonly ProcessKind[] = [
   'web',
   'reader',
   'gateway',
+  'exporter',
   'follower',
   'backup',
   'operator',

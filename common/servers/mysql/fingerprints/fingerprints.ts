@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Row } from '../../../mysql-client/connections/connections.ts';
-import { UNSAFE_ROLE, USERS } from '../../../names.ts';
+import { LOOPBACK, MONITOR_USER, UNSAFE_ROLE, USERS } from '../../../names.ts';
 import { quoted } from '../../../sql/quote.ts';
 import type { TableName } from '../columns.ts';
 import { rowsFingerprint } from './row-fingerprint.ts';
@@ -151,6 +151,7 @@ async function objects(query: Query): Promise<readonly Part[]> {
  */
 const OWN_ACCOUNTS = new Set([
   '`root`@`localhost`',
+  `${quoted(MONITOR_USER)}@${quoted(LOOPBACK)}`,
   ...[...Object.values(USERS), UNSAFE_ROLE].map((user) => `${quoted(user)}@\`%\``),
 ]);
 

@@ -19,6 +19,7 @@ import { mysqlOf } from '../../upgrade/record.ts';
 import { readSecrets, type Secrets, readSite } from '../data-directory.ts';
 import { COUNTS, inherited, membersFrom, pathsIn, portsFrom } from '../layout.ts';
 import { type StackDependencies } from './dependencies.ts';
+import { MONITOR_PASSWORD } from './exporter.ts';
 
 /**
  * The hooks that shut a member's mysqld down gracefully. They also work for a mysqld that a killed
@@ -67,11 +68,13 @@ export function mysqlSpec(parts: StackDependencies, index: number): ProcessSpec 
     },
     config: optionsOf(parts),
   };
+  const { mysqlExporter } = config.settings.monitoring;
   const start = {
     mysqld,
     directory,
     cacheDir: CACHE_DIR,
     passwords: secrets.mysql,
+    monitorPassword: mysqlExporter ? MONITOR_PASSWORD : undefined,
     settings,
     supervisorPid: process.pid,
   };
@@ -89,7 +92,10 @@ export function mysqlSpec(parts: StackDependencies, index: number): ProcessSpec 
     cwd: directory.root,
     port: settings.port,
     launch,
-    revision: renderSettings(settings, undefined) + defaultZoneStatements(settings.config),
+    revision:
+      renderSettings(settings, undefined) +
+      defaultZoneStatements(settings.config) +
+      String(mysqlExporter),
     version: `MySQL ${mysqld.version}`,
     logFile: pathsIn(dataDir).log(name),
     otherLogs: [settings.slowLog.file],
