@@ -26,6 +26,8 @@ export interface Sources {
 export interface Loaded extends Resolved {
   /** The YAML file, if one applies. */
   readonly file: string | undefined;
+  /** The name of the YAML file, if there is one that does not apply to the platform. */
+  readonly ignoredFile?: string;
 }
 
 /**
@@ -175,5 +177,11 @@ export function loadSettings(platform: Platform, sources: Sources = {}): Loaded 
     ],
     platform,
   );
-  return { ...resolved, file: fromFile && file, warnings: [...warnings, ...resolved.warnings] };
+  const ignored = file !== undefined && fromFile === undefined && { ignoredFile: nameOf(file) };
+  return {
+    ...resolved,
+    ...ignored,
+    file: fromFile && file,
+    warnings: [...warnings, ...resolved.warnings],
+  };
 }

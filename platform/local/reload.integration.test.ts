@@ -2,18 +2,20 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { USERS } from '../../common/names.ts';
 import { connectSql } from '../../drills/harness/sql.ts';
 import { startLoad } from '../../service/testing/load.ts';
 import { temporaryDirectory } from '../../testing/harness/directory.ts';
 import { TestStack } from '../../testing/harness/test-stack.ts';
 import { whyNotHealthy } from '../maintenance/health.ts';
+import { headlineOf } from '../status/headline.ts';
+import { localScrapeConfig } from './scrape-config.ts';
 import { portsFrom } from './stack/layout.ts';
 
 const directory = temporaryDirectory('holdfast-reload-');
 const file = join(directory, 'holdfast.yaml');
 const write = (settings: string) => writeFileSync(file, `platforms: [local]\n${settings}`);
-write('mysql:\n  config:\n    max_connections: 400\n');
 
 const stack = await TestStack.create({ env: { INIT_CWD: directory } });
 const { config, dataDir: data, run: holdfast, healthy } = stack;
@@ -27,6 +29,7 @@ test('holdfast reload rejects an invalid configuration without restarting any pr
   const running = await pids();
   for (const [settings, message] of [
     ['mysql.config.sync_binlog: 0', /sync_binlog \(holdfast.yaml\): this option is protected/],
+    ['mysql.config.require_secure_transport: on', /set `requireTls: true` on entries of/],
     ['mysql.config.max_conections: 5', /rejected by MySQL .*unknown variable 'max_conections=5'/],
     ['mysql.config.max_connections: 0', /rejected by MySQL .*adjusted to 1/],
     ['redis.layer: double', /redis.layer cannot change while the stack runs/],
@@ -42,7 +45,13 @@ test('holdfast reload rejects an invalid configuration without restarting any pr
   );
   assert.equal(unauthorized.status, 401);
   assert.deepEqual(await pids(), running);
-  await stack.assertEverywhere('SELECT @@max_connections', ['400']);
+  await stack.assertEverywhere('SELECT @@max_connections', ['1400']);
+});
+
+test('holdfast reload says so if it did not apply a file without platforms', async () => {
+  writeFileSync(file, 'logLevel: warn');
+  const { stdout } = await holdfast('reload');
+  assert.match(stdout, /^No process was changed, and holdfast.yaml was not applied. Add "local"/m);
 });
 
 test('if a member fails to start with reloaded MySQL options, it is rolled back to the old options', async () => {
@@ -58,7 +67,7 @@ test('if a member fails to start with reloaded MySQL options, it is rolled back 
   const now = await pids();
   assert.equal(Object.keys(now).filter((name) => now[name] !== running[name]).length, 1);
   assert.equal(now[primary], running[primary]);
-  await stack.assertEverywhere('SELECT @@max_connections', ['400']);
+  await stack.assertEverywhere('SELECT @@max_connections', ['1400']);
 });
 
 test('a reload under load updates the primary last, and fails no request', async (t) => {
@@ -66,6 +75,7 @@ test('a reload under load updates the primary last, and fails no request', async
   const primary = operator?.primary ?? '';
   write(String.raw`logLevel: warn
 redis: { maxMemoryMiB: 32 }
+monitoring: { mysqlExporter: true }
 mysql:
   config:
     max_connections: 1000
@@ -74,7 +84,11 @@ mysql:
 `);
   const end = startLoad([url], { writers: 4, readers: 4, pauseMs: 20 });
   t.after(end);
-  const { code, stdout, stderr } = await holdfast('reload');
+  const reloading = holdfast('reload');
+  const headlines = [];
+  while ((await Promise.race([reloading, sleep(100)])) === undefined)
+    headlines.push(headlineOf(await stack.status()));
+  const { code, stdout, stderr } = await reloading;
   const { failures, acknowledged, slowestWrite } = await end();
   t.diagnostic(`${acknowledged.length} writes; the slowest took ${Math.round(slowestWrite)} ms`);
   assert.deepEqual([code, stderr, failures], [0, '', []]);
@@ -91,7 +105,10 @@ mysql:
       'web-0',
       'web-1',
     ].map((name) => `updating ${name}`),
-    'Reloaded. Processes updated: 11.',
+    'starting exporter-0',
+    'starting exporter-1',
+    'starting exporter-2',
+    'Reloaded. Processes updated: 14.',
     '',
   ]);
   const variables = 'SELECT @@max_connections, @@slow_query_log, @@init_connect';
@@ -101,6 +118,78 @@ mysql:
   ]);
   assert.match(readFileSync(join(data, 'redis-2/redis.conf'), 'utf8'), /^maxmemory 32mb$/m);
   assert.equal((await holdfast('reload')).stdout, 'All processes are up to date.\n');
+
+  await t.test('the status says updating instead of degraded', () => {
+    const inState = (wanted: string) => headlines.filter(({ state }) => state.startsWith(wanted));
+    for (const member of ['mysql-0', 'mysql-1', 'mysql-2']) {
+      const restart = new RegExp(`^applying new settings to ${member}; .*${member} is unreachable`);
+      assert.ok(
+        inState('updating').some(({ detail }) => restart.test(detail)),
+        member,
+      );
+    }
+    // On a busy machine, another member can really miss a poll.
+    assert.ok(
+      inState('degraded').length < inState('updating').length / 10,
+      JSON.stringify(inState('degraded')),
+    );
+    t.diagnostic(`${inState('degraded').length} of ${headlines.length} polls said degraded`);
+  });
+
+  await t.test('a reload is refused if the file has lost its platforms', async (own) => {
+    const text = readFileSync(file, 'utf8');
+    own.after(() => writeFileSync(file, text));
+    writeFileSync(file, text.replace('platforms: [local]', ''));
+    const refused = await holdfast('reload');
+    assert.match(refused.stderr, /a reload would revert all of its settings: add "local"/);
+    assert.equal(refused.code, 2);
+  });
+
+  await t.test(
+    'all collectors of each exporter work at the address in the scrape configuration',
+    async () => {
+      const settings = { ...config.settings, monitoring: { mysqlExporter: true } };
+      const members = localScrapeConfig(settings, 'local').static_configs.filter(
+        ({ labels }) => labels.job === 'holdfast-mysql',
+      );
+      assert.equal(members.length, 3);
+      for (const { targets, labels } of members) {
+        const metrics = await (await fetch(`http://${targets[0]}/metrics`)).text();
+        const isPrimary = labels.instance === (await stack.primary());
+        assert.match(metrics, /^mysql_up 1$/m);
+        assert.match(metrics, /^mysql_global_variables_max_connections 1000$/m);
+        assert.match(
+          metrics,
+          new RegExp(`^mysql_global_variables_read_only ${isPrimary ? 0 : 1}$`, 'm'),
+        );
+        assert.doesNotMatch(metrics, /^mysql_exporter_collector_success.* 0$/m);
+        if (!isPrimary) assert.match(metrics, /^mysql_slave_status_replica_io_running\{.* 1$/m);
+      }
+    },
+  );
+
+  await t.test(
+    "the exporters' account has only monitoring privileges, and is not compared",
+    async () => {
+      await stack.assertEverywhere("SHOW GRANTS FOR holdfast_monitor@'127.0.0.1'", [
+        'GRANT PROCESS, REPLICATION CLIENT ON *.* TO `holdfast_monitor`@`127.0.0.1`',
+        'GRANT SYSTEM_USER ON *.* TO `holdfast_monitor`@`127.0.0.1`',
+      ]);
+      const verified = await holdfast('verify');
+      assert.equal(verified.code, 0, verified.stdout + verified.stderr);
+    },
+  );
+
+  await t.test('a killed exporter is restarted, and MySQL stays healthy', async () => {
+    process.kill((await stack.processNamed('exporter-0')).pid, 'SIGKILL');
+    const { operator: after } = await stack.until('a restart of the exporter', ({ processes }) =>
+      processes.some(
+        ({ name, state, restarts }) =>
+          name === 'exporter-0' && state === 'running' && restarts === 1,
+      ),
+    );
+    assert.equal(after.situation, 'healthy');
+  });
 });
 
 test('a changed nginx setting is applied without restarting nginx', async () => {

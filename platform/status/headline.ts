@@ -1,5 +1,5 @@
 import type { OperatorView } from '../../operator/view.ts';
-import { healthProblems } from './health.ts';
+import { healthProblems, plannedRestart } from './health.ts';
 import type { Level, ShardView, StatusView } from './view.ts';
 
 /** The state of an installation in brief. The terminal and the dashboard both show it. */
@@ -49,6 +49,14 @@ function levelOf(status: StatusView): Level {
 function stateOf(status: StatusView): Pick<Headline, 'state' | 'since' | 'detail'> {
   const { operator, stopping, shards } = status;
   if (stopping === true) return { state: 'stopping', detail: 'holdfast is shutting down' };
+  const updating = plannedRestart(status);
+  if (updating !== undefined) {
+    const effects = healthProblems(status).map(({ text }) => text);
+    return {
+      state: 'updating',
+      detail: [`applying new settings to ${updating}`, ...effects].join('; '),
+    };
+  }
   const subjects = [...new Set(healthProblems(status).map(({ subject }) => subject))].join(', ');
   if (operator === null)
     return {

@@ -1,5 +1,6 @@
 import { describeProgress } from '../../common/health/member-progress.ts';
 import type { SpaceWarning } from '../../data/backup/status.ts';
+import { whyNotHealthy } from '../maintenance/health.ts';
 import type { TableRow } from './process.ts';
 import { shortages } from './shortages.ts';
 import type { HealthProblem, StatusView } from './view.ts';
@@ -65,4 +66,24 @@ export function healthProblems(status: StatusView): readonly HealthProblem[] {
   ];
   const own = all.flatMap(([subject, text]) => (text === undefined ? [] : [{ subject, text }]));
   return [...own, ...shortages(status)];
+}
+
+/**
+ * Names the process that is being replaced on purpose, if that explains all of the installation's
+ * problems. A failure of any other process, or a diagnosed one of its own, is not planned.
+ */
+export function plannedRestart(status: StatusView): string | undefined {
+  const { operator, processes, shards = [], updating } = status;
+  const shard = shards.slice(1).find((one) => one.updating !== undefined);
+  const isPlanned = ({ subject, isCritical }: HealthProblem): boolean => {
+    if (isCritical !== undefined) return false;
+    if (subject === `shard ${shard?.shard}`) return true;
+    if (updating === undefined) return false;
+    if (subject === 'mysql') return whyNotHealthy(operator, updating) === undefined;
+    return (
+      subject === updating && processes.find(({ name }) => name === subject)?.problem === undefined
+    );
+  };
+  if (operator?.paused === true || !healthProblems(status).every(isPlanned)) return undefined;
+  return updating ?? (shard && `${shard.updating} of shard ${shard.shard}`);
 }

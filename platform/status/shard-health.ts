@@ -1,18 +1,15 @@
-import { backupWarningsOf } from './health.ts';
-import type { StackStatus, ShardView } from './view.ts';
+import { backupWarningsOf, plannedRestart } from './health.ts';
+import type { ShardView, StatusView } from './view.ts';
 import { volumeWarningsOf } from './warnings.ts';
 
 /** Extracts the health fields of a `ShardView` from a shard's status, on either platform. */
-export function shardHealth(
-  status?: Pick<StackStatus, 'operator' | 'backup'> & {
-    readonly processes: readonly { readonly name: string; readonly state: string }[];
-  },
-): Omit<ShardView, 'shard' | 'joined'> {
+export function shardHealth(status?: StatusView): Omit<ShardView, 'shard' | 'joined'> {
   const { operator, backup, processes = [] } = status ?? {};
   const { keylessTables = [] } = operator ?? {};
   const expiries = (operator?.expiries ?? []).filter(({ state }) => state !== 'valid');
   const volumeWarnings = volumeWarningsOf(operator);
   const backupWarnings = backupWarningsOf(backup);
+  const updating = status?.updating && plannedRestart(status);
   const problems = [
     status === undefined && 'not running',
     ...processes.map(({ name, state }) => state !== 'running' && `${name} is ${state}`),
@@ -28,6 +25,7 @@ export function shardHealth(
       lagSeconds,
     })),
     problems: problems.filter((problem) => typeof problem === 'string'),
+    ...(updating && { updating }),
     ...(keylessTables.length > 0 && { keylessTables }),
     ...(operator?.eventsHeld && { eventsHeld: true }),
     ...(expiries.length > 0 && { expiries }),

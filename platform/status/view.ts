@@ -43,6 +43,8 @@ export interface ShardView {
    * any unfinished steps of adding the shard.
    */
   readonly problems: readonly string[];
+  /** Set if a planned restart in the shard explains all of its problems. */
+  readonly updating?: string;
   /** The shard's large tables without a primary key. Undefined if there are none. */
   readonly keylessTables?: readonly KeylessTable[];
   /** Set while a restore holds the shard's scheduled events. */
@@ -73,6 +75,8 @@ export interface StackStatus {
   /** Seconds from the start to the first write that succeeded; null until then. */
   readonly readySeconds: number | null;
   readonly stopping: boolean;
+  /** The process or pod that is being replaced to apply new settings. */
+  readonly updating?: string;
   readonly processes: readonly ProcessView[];
   /** Null while the operator does not respond. */
   readonly operator: OperatorView | null;
@@ -121,6 +125,7 @@ export interface StatusView
         | 'builtInBackups'
         | 'readySeconds'
         | 'stopping'
+        | 'updating'
         | 'operation'
         | 'migration'
         | 'throttling'

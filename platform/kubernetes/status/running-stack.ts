@@ -1,5 +1,6 @@
 import type { ReaderView } from '../../../common/config/reader-api.ts';
 import {
+  COUNTS,
   hasBuiltInRepository,
   LABELS,
   PASSWORDS_PATH,
@@ -39,6 +40,7 @@ import { logs } from './logs.ts';
 import { memberStateIn, oomProblemOf, readMemberState } from './member-state.ts';
 import { EXEC_PROBES, STATUS_TIMEOUT, type Probes } from './probes.ts';
 import { READ_INFO, withRedisInfo } from './redis-status.ts';
+import { updatingMember } from './updating.ts';
 import { observeVirtualIp } from './virtual-ip.ts';
 
 /** A namespace, and the way into its pods. */
@@ -163,6 +165,16 @@ async function zonesIn(kube: Kube): Promise<ReadonlyMap<string, string>> {
   return new Map(nodes.map(({ metadata: { name, labels } }) => [name, labels?.[ZONE_LABEL] ?? '']));
 }
 
+/** The member that a rolling update is replacing. Undefined if the user may not read StatefulSets. */
+async function rolloutIn(kube: Kube, pods: readonly Pod[]): Promise<string | undefined> {
+  const ready = podsOf(pods, WORKLOADS.mysql).filter((pod) => stateOf(pod) === 'running');
+  if (ready.length === COUNTS.mysql) return undefined;
+  const members = await kube
+    .find('statefulSets', WORKLOADS.mysql, STATUS_TIMEOUT)
+    .catch(() => undefined);
+  return members && updatingMember(members.status, pods);
+}
+
 /** The status of the installation in a namespace. @throws NotRunningError if there is none */
 export async function kubernetesStatus(kube: Kube, probes: Probes): Promise<StatusView> {
   const source = { kube, probes };
@@ -200,6 +212,7 @@ async function status(source: Source, pods: readonly Pod[]): Promise<StatusView>
   const { kube, probes } = source;
   // The status omits earlier events on an error, because the user may not read ConfigMaps.
   const history = storedHistory(kube).catch(() => undefined);
+  const rollout = rolloutIn(kube, pods);
   const readers = outputs(source, pods, WORKLOADS.reader, httpGet(PORTS.readerStatus, '/status'));
   const [members, redis, sentinels, zones, backup, operator, leader, virtualIp] = await Promise.all(
     [
@@ -217,6 +230,7 @@ async function status(source: Source, pods: readonly Pod[]): Promise<StatusView>
   );
   const { entries = [] } = (await history) ?? {};
   const ofReaders = await readers;
+  const updating = await rollout;
   const started = pods
     .flatMap(({ status: { startTime } }) => startTime?.toString() ?? [])
     .toSorted();
@@ -232,6 +246,7 @@ async function status(source: Source, pods: readonly Pod[]): Promise<StatusView>
         if (body !== undefined) return { ...row, ...readerFields(JSON.parse(body) as ReaderView) };
         return { ...row, ...memberStateIn(members.get(row.name) ?? '') };
       }),
+    ...(updating !== undefined && { updating }),
     warnings: placementWarnings(pods, zones),
     operator,
     ...(backup === undefined ? {} : { backup }),

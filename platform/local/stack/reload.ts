@@ -7,7 +7,7 @@ import { movingNotes, usesBuiltIn } from '../backup/last-repository.ts';
 import { prepareEdge } from '../edge.ts';
 import { checkOwnCertificate, prepareGatewayTls } from '../gateway/tls.ts';
 import { checkNameCase } from '../mysql/name-case.ts';
-import { findRestic } from '../programs/programs.ts';
+import { findExporter, findRestic } from '../programs/programs.ts';
 import { mysqlOf } from '../upgrade/record.ts';
 import { loadLocalConfig, type LocalConfig } from './config.ts';
 import { backupPassword } from './data-directory.ts';
@@ -92,6 +92,10 @@ export async function reloadedParts(
   const config = withScaledCounts({ ...loaded, linkPort }, parts.dataDir);
   for (const warning of [...config.warnings, ...overrideWarnings(loaded, request.set)])
     send({ warning });
+  if (config.ignoredFile !== undefined && parts.config.file !== undefined)
+    throw new ConfigError([
+      `${config.ignoredFile} no longer applies to the local stack, so a reload would revert all of its settings: add "local" to its platforms, or stop and start the stack`,
+    ]);
   const changed = changedPaths(parts.config, config);
   const fixed = changed.filter((path) => fieldAt(path)?.node.needsRestart === true);
   if (fixed.length > 0)
@@ -104,6 +108,7 @@ export async function reloadedParts(
   checkNameCase({ ...parts, config });
   await validateForMembers(parts, config);
   if (backupMode(config.settings) === 'configured') await findRestic();
+  if (config.settings.monitoring.mysqlExporter) await findExporter();
   checkOwnCertificate(config.settings);
   await prepareGatewayTls(parts.dataDir, config.settings);
   if (!config.settings.databaseOnly)

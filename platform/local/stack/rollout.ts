@@ -15,6 +15,8 @@ export interface Rollout {
   /** Makes another member the primary. */
   readonly switchover: () => Promise<unknown>;
   readonly report: (text: string) => void;
+  /** Called with the name of each process before it is stopped, started or switched over. */
+  readonly onUpdate?: (name: string) => void;
   readonly signal: AbortSignal;
 }
 
@@ -35,6 +37,7 @@ const ORDER: readonly ProcessKind[] = [
   'keepalived',
   'relay',
   'reader',
+  'exporter',
 ];
 
 /** How long the stack may be unhealthy after an update while no member makes progress. */
@@ -76,6 +79,7 @@ export async function rollOut(specs: readonly ProcessSpec[], rollout: Rollout): 
   );
   for (const { name } of removed) {
     report(`stopping ${name}`);
+    rollout.onUpdate?.(name);
     await supervisor.remove(name);
   }
   const pending = new Set(
@@ -112,6 +116,7 @@ async function nextOf(
     );
   }
   if (attempt === 1) rollout.report(step.reason);
+  rollout.onUpdate?.(first.name);
   await rollout.switchover().catch((error: unknown) => {
     if (attempt >= SWITCHOVER_ATTEMPTS) throw error;
   });
@@ -135,6 +140,7 @@ async function update(spec: ProcessSpec, rollout: Rollout): Promise<void> {
   const { name } = spec;
   const old = supervisor.specs.find((one) => one.name === name);
   report(`${old === undefined ? 'starting' : 'updating'} ${name}`);
+  rollout.onUpdate?.(name);
   if (old === undefined) supervisor.start(spec);
   else await supervisor.replace(spec);
   try {

@@ -80,6 +80,8 @@ export class Stack {
   #parts: StackDependencies | undefined;
   /** The reload that is in progress. */
   #change: Promise<string> | undefined;
+  /** The process that the reload is replacing. */
+  #updating: string | undefined;
   #isSetUp = false;
   /** The status request in flight, which concurrent callers share. */
   #asked: Promise<StackStatus> | undefined;
@@ -299,9 +301,11 @@ export class Stack {
     if (isGrown) await this.growShards(report);
     await createAtReload(this.host, report);
     if (count > 0) return `Reloaded. Processes updated: ${count}.`;
-    return isScaled || isGrown
-      ? 'Reloaded. The process counts changed.'
-      : 'All processes are up to date.';
+    if (isScaled || isGrown) return 'Reloaded. The process counts changed.';
+    const { ignoredFile } = parts.config;
+    return ignoredFile === undefined
+      ? 'All processes are up to date.'
+      : `No process was changed, and ${ignoredFile} was not applied. Add "local" to its platforms, and run npx holdfast reload again.`;
   }
 
   async #rollOut(parts: StackDependencies, report: Report): Promise<number> {
@@ -319,8 +323,9 @@ export class Stack {
         this.say('CONFIG_RELOAD', `reload: ${step}`);
         report(step);
       },
+      onUpdate: (name) => (this.#updating = name),
       signal: this.#stopping.signal,
-    });
+    }).finally(() => (this.#updating = undefined));
     storeCounts(parts.config, this.dataDir);
     this.#parts = parts;
     return count;
@@ -388,6 +393,7 @@ export class Stack {
       startedAt: this.#startedAt.toISOString(),
       readySeconds: this.#readySeconds,
       stopping: this.#stopping.signal.aborted,
+      ...(this.#updating !== undefined && { updating: this.#updating }),
       processes: this.#supervisor?.processes ?? [],
       events: this.#supervisor?.events ?? [],
     };
