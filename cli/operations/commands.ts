@@ -56,8 +56,11 @@ function addStack(program: Command): void {
   addHistory(program);
   program
     .command('mysql')
-    .description('Open the mysql client on the current primary')
-    .argument('[options...]', "options for the mysql client, such as -u root or -e 'SELECT 1'")
+    .description('Open the mysql client as root on the current primary')
+    .argument(
+      '[options...]',
+      "a database and options for the mysql client, such as shop -e 'SELECT 1'",
+    )
     .allowUnknownOption()
     .action(does(async () => (await import('./operate.ts')).mysql));
   program

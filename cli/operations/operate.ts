@@ -59,10 +59,10 @@ export const logs = async (
  */
 export async function mysql(where: Where, options: readonly string[]): Promise<number> {
   const [first = '-'] = options;
-  if (!first.startsWith('-'))
+  if (/^mysql-\d+$/.test(first))
     throw new UsageError(
       `Unexpected argument ${JSON.stringify(first)}. holdfast mysql always connects to ` +
-        "the primary, and accepts only options of the mysql client, such as -e 'SELECT 1'.",
+        "the primary, and accepts a database and options of the mysql client, such as shop -e 'SELECT 1'.",
     );
   return await (await stackAt(where)).mysql(options);
 }

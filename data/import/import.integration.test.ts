@@ -398,11 +398,12 @@ test('holdfast mysql connects even when max_connections is reached', LIMIT, asyn
   };
   await assert.rejects(exhaust, { errno: 1040 });
   const cli = stack.holdfast('mysql', '-N', '-e', 'SELECT 1');
-  assert.deepEqual(await cli.ended, { code: 0, stdout: '1\n', stderr: '' });
+  const { code, stdout } = await cli.ended;
+  assert.deepEqual([code, stdout], [0, '1\n']);
 });
 
-test('holdfast mysql connects to the primary as root with -u root', LIMIT, async () => {
-  for (const user of [['-u', 'root'], ['-uroot'], ['--user=root']]) {
+test('holdfast mysql connects to the primary as root', LIMIT, async () => {
+  for (const user of [[], ['-u', 'root']]) {
     const cli = stack.holdfast('mysql', ...user, '-N', '-e', 'SELECT CURRENT_USER(), @@read_only');
     assert.deepEqual(await cli.ended, { code: 0, stdout: 'root@localhost\t0\n', stderr: '' });
   }

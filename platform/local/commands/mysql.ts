@@ -5,7 +5,7 @@ import { diskProblem, Problem } from '../../../common/errors/problem.ts';
 import type { MemberAddress } from '../../../common/mysql/members.ts';
 import { DATABASE, USERS } from '../../../common/names.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
-import { argvOf, attached } from '../../../common/system/run.ts';
+import { argvOf, attached, run, type RunError } from '../../../common/system/run.ts';
 import { memberForClient } from '../../status/view.ts';
 import { findMysql } from '../programs/programs.ts';
 import { readSecrets } from '../stack/data-directory.ts';
@@ -33,37 +33,36 @@ async function waitForPrimary(dataDir: string): Promise<MemberAddress> {
   }
 }
 
-/** Whether the mysql client's arguments select the user root, in any spelling. */
-const asksForRoot = (args: readonly string[]): boolean =>
-  args.some(
-    (arg, index) =>
-      /^(?:-u|--user=)root$/.test(arg) ||
-      (/^(?:-u|--user)$/.test(arg) && args[index + 1] === 'root'),
-  );
-
 /**
- * `holdfast mysql`: runs an interactive mysql client against the primary. With `-u root` it uses
- * the Unix socket, because root cannot log in over TCP.
+ * `holdfast mysql`: runs an interactive mysql client against the primary, as root over the Unix
+ * socket. If `max_connections` is reached, it uses the admin port, which root cannot reach.
  * @param args options to pass to the client
  */
 export async function mysql(dataDir: string, args: readonly string[]): Promise<number> {
   const primary = await waitForPrimary(dataDir);
   const passwords = readSecrets(pathsIn(dataDir).secrets).mysql;
   const { mysql: client } = await findMysql();
-  const options = asksForRoot(args)
-    ? [
-        `--defaults-file=${writeOptions(dataDir, 'root', passwords.root)}`,
-        '--protocol=SOCKET',
-        `--socket=${shortest(memberDirectory(pathsIn(dataDir).process(primary.name)).socket)}`,
-      ]
-    : [
-        `--defaults-file=${writeOptions(dataDir, USERS.migration, passwords.migration)}`,
-        // Uses the admin port, which accepts connections even when max_connections is reached.
-        `--host=${primary.host}`,
-        `--port=${primary.adminPort}`,
-        '--protocol=TCP',
-        '--get-server-public-key',
-      ];
+  let options = [
+    `--defaults-file=${writeOptions(dataDir, 'root', passwords.root)}`,
+    '--protocol=SOCKET',
+    `--socket=${shortest(memberDirectory(pathsIn(dataDir).process(primary.name)).socket)}`,
+  ];
+  const isFull = await run(argvOf(client, [...options, '-e', 'DO 1']), { env: client.env }).then(
+    () => false,
+    ({ output }: RunError) => output.includes('ERROR 1040'),
+  );
+  if (isFull) {
+    process.stderr.write(
+      `max_connections is reached: connecting as ${USERS.migration} to the admin port.\n`,
+    );
+    options = [
+      `--defaults-file=${writeOptions(dataDir, USERS.migration, passwords.migration)}`,
+      `--host=${primary.host}`,
+      `--port=${primary.adminPort}`,
+      '--protocol=TCP',
+      '--get-server-public-key',
+    ];
+  }
   return attached(argvOf(client, [...options, `--database=${DATABASE}`, ...args]), client.env);
 }
 
