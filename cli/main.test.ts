@@ -239,6 +239,7 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   'account create': 'ann --role admin',
   'account url': 'ann',
   'account rotate': 'ann',
+  'account drop': 'ann',
   import: 'dump.sql',
   'migrate check': 'mysql://ann@source.invalid/shop',
   'migrate start': 'mysql://ann@source.invalid/shop',

@@ -211,7 +211,7 @@ test(
       run(`${urlOf(address, 'crm', password, 'crm')}?allowPublicKeyRetrieval=true`, 'DO 1');
     async function supply(read: () => Promise<string>): Promise<string> {
       const store: Databases['store'] = {
-        read: local.store.read,
+        ...local.store,
         readSupplied: read,
         async write(credentials, to) {
           await logIn(credentials.password);
@@ -245,3 +245,81 @@ test(
     await run(await holdfast('database url crm --for mysql2'), 'DO 1');
   },
 );
+
+test(
+  'an application can change rows, and only its migrator can change the schema',
+  LIMIT,
+  async () => {
+    const app = await holdfast(
+      'account create app --role read-write --databases shop --for mysql2',
+    );
+    const deploy = await holdfast(
+      'account create deploy --role migrator --databases shop --for mysql2',
+    );
+    await run(deploy, 'CREATE TABLE cart (id INT PRIMARY KEY)', 'CREATE VIEW carts AS TABLE cart');
+    await run(app, 'INSERT cart VALUES (1), (2)', 'UPDATE cart SET id = 3 WHERE id = 2');
+    assert.deepEqual(await run(app, 'DELETE FROM cart WHERE id = 1', 'TABLE carts'), [[3]]);
+    await assertDenied(app, {
+      'DROP TABLE cart': 1142,
+      'TRUNCATE cart': 1142,
+      'ALTER TABLE cart ADD n INT': 1142,
+      'DROP DATABASE shop': 1044,
+    });
+
+    const refused = await stack.run('account', 'drop', 'deploy', '--yes');
+    assert.match(refused.stderr, /it is the definer of shop.carts/);
+    await stack.output(
+      'mysql',
+      'shop',
+      '-e',
+      'DROP VIEW carts; CREATE TABLE later (id INT PRIMARY KEY)',
+    );
+    await holdfast('account drop deploy --yes');
+    await assert.rejects(run(deploy, 'DO 1'), { errno: 1045 });
+    assert.equal(await localDatabases(stack.dataDir).store.read('account/deploy'), undefined);
+  },
+);
+
+test(
+  "an admin grants roles and kills applications' sessions, but not holdfast's",
+  LIMIT,
+  async () => {
+    await run(ops, 'CREATE USER clerk', 'CREATE ROLE viewer', 'GRANT viewer TO clerk');
+    await assertDenied(ops, { 'DROP ROLE holdfast_unsafe': 1227 });
+    const readPort = shop.replace(/:(\d+)\//, (_, port) => `:${Number(port) + 1}/`);
+    for (const uri of [shop, readPort]) {
+      using victim = await connectSql({ uri });
+      await run(ops, `KILL QUERY ${victim.threadId}`);
+      await victim.query('DO 1');
+      await run(ops, `KILL ${victim.threadId}`);
+      await assert.rejects(victim.query('SELECT SLEEP(9)'), { fatal: true });
+    }
+    using listed = await connectSql({ uri: shop, rowsAsArray: true });
+    const [[[thread]]] = await listed.query('SELECT CONNECTION_ID()');
+    await assertDenied(await createFeed(), { [`KILL ${thread}`]: 1095 });
+    assert.deepEqual(await run(ops, `KILL ${thread}`, 'SHOW WARNINGS'), []);
+    await assert.rejects(listed.query('SELECT SLEEP(9)'), { fatal: true });
+    const own = await stack.query(`SELECT MIN(id) FROM performance_schema.processlist
+    WHERE user IN ('holdfast_service', 'holdfast_operator', 'holdfast_replication') GROUP BY user`);
+    assert.equal(own.length, 3);
+    for (const id of own) await assertDenied(ops, { [`KILL ${id}`]: 1095 });
+  },
+);
+
+test('an old password is not discarded while a session uses it', LIMIT, async () => {
+  const first = await holdfast(
+    'account create till --role read-only --databases shop --for mysql2',
+  );
+  using old = await connectSql({ uri: first });
+  await holdfast('account rotate till');
+  using renewed = await connectSql({ uri: await holdfast('account url till --for mysql2') });
+  const { stderr } = await stack.run('account', 'rotate', 'till', '--discard-old');
+  assert.match(stderr, new RegExp(`^  1 from 127.0.0.1, such as connection ${old.threadId}$`, 'm'));
+  await old.end();
+  await holdfast('account rotate till --discard-old');
+  await assert.rejects(run(first, 'DO 1'), { errno: 1045 });
+
+  await holdfast('account rotate till');
+  await holdfast('account rotate till --discard-old --force');
+  await renewed.query('DO 1');
+});

@@ -1,10 +1,14 @@
 import { scopeReason } from '../../common/config/sections/accounts.ts';
 import { Problem } from '../../common/errors/problem.ts';
+import { Kube } from '../../common/kubernetes-client/client.ts';
 import { accountKey, checkUserName, type Role } from '../../common/mysql/database-names.ts';
 import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
+import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { printable } from '../../common/terminal/printable.ts';
+import { declarationOf } from '../../platform/kubernetes/data/databases.ts';
 import type { Address, Databases } from '../../platform/maintenance/databases/adapter.ts';
 import { wantedAccount } from '../../platform/maintenance/databases/declared.ts';
+import { dropAccount } from '../../platform/maintenance/databases/drop.ts';
 import { listAccounts } from '../../platform/maintenance/databases/observe.ts';
 import { credentialsOfUser } from '../../platform/maintenance/databases/passwords.ts';
 import {
@@ -45,7 +49,7 @@ export async function create(given: CreateOptions, name: string): Promise<number
   if (reason !== undefined) throw new UsageError(`Cannot create the account ${name}: ${reason}.`);
   const printUrl = urlPrinter(given);
   const options = installationOf(given);
-  await checkCopy(options, accountKey(name), false);
+  await checkCopy(options, accountKey(name));
   using adapters = await adaptersOf(options, options.copyTo);
   const wanted = wantedAccount({ name, role: given.role, databases }, false);
   const shard = options.shard ?? (await shardForAccount(adapters, wanted));
@@ -80,6 +84,35 @@ export async function url(given: Options, user: string): Promise<number> {
   );
   printUrl(login, (await readersIfWanted(options, adapterAt(adapters, shard))) ?? address);
   explain(address);
+  return EXIT.ok;
+}
+
+/** `holdfast account drop`: removes an account and its stored password. */
+export async function drop(given: Options, user: string): Promise<number> {
+  checkUserName(user, 'npx holdfast account list shows the accounts.');
+  const options = installationOf(given);
+  if (options.target === 'kubernetes' && (await declarationOf(new Kube(options.namespace), user)))
+    throw new Problem(
+      `Cannot drop the account ${user}: the settings declare it, so it would be created again. Remove that declaration first.`,
+      { code: 'OPERATION_REFUSED' },
+    );
+  using adapters = await adaptersOf(options);
+  const shard =
+    options.shard ??
+    (await shardOf(adapters, `the account ${user}`, (query) => hasAccount(query, user)));
+  if (options.yes !== true && !(await isConfirmed(`This drops the account ${user}.`))) {
+    print('Canceled. Nothing was changed.');
+    return EXIT.failed;
+  }
+  const adapter = adapterAt(adapters, shard);
+  await onPrimary(adapter, `Dropping the account ${user}`, (primary) =>
+    dropAccount(primary, adapter.store, user),
+  );
+  print(`The account ${user} is dropped. As on any MySQL server, its open sessions remain.`);
+  if (options.target === 'local')
+    hint(
+      'If the settings declare it, remove that declaration, or the next start or reload creates it again.',
+    );
   return EXIT.ok;
 }
 

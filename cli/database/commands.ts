@@ -54,6 +54,7 @@ function addRotate(group: Command): void {
     .description('Generate a new password for an account; the old one remains valid')
     .argument('<user>', 'user name of the account')
     .option('--discard-old', 'finish a rotation: revoke the old password, and generate none')
+    .option('--force', 'with --discard-old: also if open sessions still use the old password')
     .addOption(
       new Option(
         '--replace-new',
@@ -67,7 +68,7 @@ function addAccountCommands(program: Command): void {
   const account = program
     .command('account')
     .helpCommand(false)
-    .description('Manage read-only, administrator and CDC accounts');
+    .description('Manage accounts for people, tools and applications');
   account
     .command('create')
     .description('Create an account with a role, and print a connection URL')
@@ -75,7 +76,7 @@ function addAccountCommands(program: Command): void {
     .addOption(
       new Option('--role <role>', 'what the account may do').choices(ROLES).makeOptionMandatory(),
     )
-    .option('--databases <names...>', 'databases that a read-only or cdc account may read')
+    .option('--databases <names...>', 'databases that the account may use; not for admin')
     .option(...COPY_TO)
     .option(...FOR)
     .option(...READERS)
@@ -95,6 +96,12 @@ function addAccountCommands(program: Command): void {
     .option('--json', 'print the result as JSON')
     .action(does(async () => (await import('./account.ts')).list));
   addRotate(account);
+  account
+    .command('drop')
+    .description('Remove an account and its stored password')
+    .argument('<user>', 'user name of the account')
+    .option('-y, --yes', 'do not prompt for confirmation')
+    .action(does(async () => (await import('./account.ts')).drop));
 }
 
 function addImport(program: Command): void {

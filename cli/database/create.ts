@@ -1,8 +1,8 @@
 import type { Where } from '../../common/terminal/command.ts';
-import { keyOf, type Wanted } from '../../platform/maintenance/databases/adapter.ts';
+import { type Wanted } from '../../platform/maintenance/databases/adapter.ts';
 import { changeText, type Created } from '../../platform/maintenance/databases/create.ts';
 import type { DatabasesRequest } from '../../platform/maintenance/databases/next.ts';
-import { createOnShard, adapterAt } from '../../platform/maintenance/databases/placement.ts';
+import { createOnShard } from '../../platform/maintenance/databases/placement.ts';
 import { newRecord } from '../../platform/maintenance/record.ts';
 import { follow } from '../../platform/maintenance/request.ts';
 import { platformAt } from '../operations/running-stack.ts';
@@ -35,14 +35,7 @@ export async function createAccount(
   adapters: DatabaseAdapters,
   wanted: Wanted & { readonly shard: number },
 ): Promise<Created & { readonly change: string | undefined }> {
-  const stored = await adapterAt(adapters, wanted.shard).store.read(keyOf(wanted));
-  // The secret store holds only one login per database, so a second account's password is not
-  // stored. The CLI therefore creates that account itself, without the reconciler, so that it can
-  // print the password.
-  const isStored = stored === undefined || stored.user === wanted.user;
-  const change = isStored
-    ? await requestCreation(where, { kind: 'databases', accounts: [wanted] })
-    : '';
+  const change = await requestCreation(where, { kind: 'databases', accounts: [wanted] });
   const created = await createOnShard(adapters, wanted.shard, wanted);
   return { ...created, change: change || changeText(wanted, created) };
 }

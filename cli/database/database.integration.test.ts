@@ -69,7 +69,9 @@ slowTest(
     assert.equal(await refusal('database', 'rotate', 'nobody'), 'ACCOUNT_NOT_FOUND');
     // A second account does not replace the stored login.
     assert.deepEqual(await run(await database('create', 'my_shop', '--user', 'second')), ROWS);
-    assert.deepEqual(await run(await database('rotate', 'second')), ROWS);
+    const second = await database('rotate', 'second');
+    assert.deepEqual(await run(second), ROWS);
+    assert.equal(await stack.output('account', 'url', 'second'), second.replace(/\?.*/, ''));
     assert.equal(await database('url', 'my_shop'), created);
 
     // If a rotation is interrupted before the new password is stored, the previously stored

@@ -1,5 +1,5 @@
 import { Kube } from '../../common/kubernetes-client/client.ts';
-import { checkDatabaseName, checkUserName } from '../../common/mysql/database-names.ts';
+import { accountKey, checkDatabaseName, checkUserName } from '../../common/mysql/database-names.ts';
 import { READER_USER } from '../../common/names.ts';
 import { newSecret } from '../../common/security/secrets.ts';
 import { EXIT, print, UsageError } from '../../common/terminal/command.ts';
@@ -22,6 +22,7 @@ import {
   type DatabaseAdapters,
 } from './adapters.ts';
 import { createAccount } from './create.ts';
+import { refuseOldPasswordInUse } from './old-password.ts';
 import { checkCopy, databasesIn, type Options } from './options.ts';
 import { command, explain, hint, printTable, urlPrinter, whereStored } from './output.ts';
 
@@ -64,15 +65,13 @@ export async function create(given: Options, database: string): Promise<number> 
   const stored = await adapterAt(adapters, shard).store.read(database);
   const user = options.user ?? stored?.user ?? database;
   checkUserName(user, 'Choose another name with --user.');
-  await checkCopy(options, database, stored !== undefined && stored.user !== user);
+  await checkCopy(options, (stored?.user ?? user) === user ? database : accountKey(user));
   const wanted = { database, user, access, isDeclared: false, shard };
   const created = await createAccount(options, adapters, wanted);
-  const { password, isStored, address } = created;
+  const { password, key, address } = created;
   printUrl({ database, user, password }, address);
   hint(created.change ?? `The database ${database} and its account ${user} exist.`);
-  if (isStored) hint(whereStored(options, database));
-  else if (password !== null) hint(SHOWN_ONCE);
-  else hint(`Its password is not stored. For a new one, run ${command(options)} rotate ${user}.`);
+  hint(whereStored(options, key));
   explain(address);
   return EXIT.ok;
 }
@@ -138,8 +137,9 @@ export async function rotate(given: Options, user: string): Promise<number> {
   const adapter = adapterAt(adapters, shard);
   const operation = `Rotating the password of ${user}`;
   if (options.discardOld === true) {
+    if (options.force !== true) await refuseOldPasswordInUse(options, shard, user);
     await onPrimary(adapter, operation, (primary) => discardOldPassword(primary, user));
-    hint(`Only the newest password of ${user} is valid now. Open connections are not affected.`);
+    hint(`Only the newest password of ${user} is valid now.`);
     return EXIT.ok;
   }
   if (options.target === 'kubernetes')

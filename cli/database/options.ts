@@ -1,5 +1,4 @@
 import { databaseList } from '../../common/config/sections/databases.ts';
-import { secretNameOf } from '../../common/mysql/database-names.ts';
 import { UsageError, type Where } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { checkCopyTarget } from '../../platform/kubernetes/data/database-secrets.ts';
@@ -14,6 +13,8 @@ export interface Options extends Where {
   readonly copyTo?: string;
   readonly discardOld?: boolean;
   readonly replaceNew?: boolean;
+  readonly force?: boolean;
+  readonly yes?: boolean;
 }
 
 /**
@@ -31,16 +32,8 @@ export function databasesIn(
   }
 }
 
-/**
- * Validates `--copy-to`.
- * @param isOtherAccount whether the credentials stored under `key` belong to another account than
- * the requested one
- */
-export async function checkCopy(
-  options: Options,
-  key: string,
-  isOtherAccount: boolean,
-): Promise<void> {
+/** Validates `--copy-to`. */
+export async function checkCopy(options: Options, key: string): Promise<void> {
   const { target, namespace, copyTo } = options;
   if (copyTo === undefined) return;
   if (target !== 'kubernetes')
@@ -48,10 +41,6 @@ export async function checkCopy(
   if (copyTo === namespace || !/^[a-z\d](?:[-a-z\d]{0,61}[a-z\d])?$/.test(copyTo))
     throw new UsageError(
       `Cannot copy the Secret to "${printable(copyTo)}". Name the namespace of your application.`,
-    );
-  if (isOtherAccount)
-    throw new UsageError(
-      `The Secret ${secretNameOf(key)} belongs to another account. Omit --user or --copy-to.`,
     );
   await checkCopyTarget(copyTo, key);
 }

@@ -8,7 +8,7 @@ import type { Options } from './options.ts';
 interface Login {
   readonly database: string;
   readonly user: string;
-  readonly password: string | null;
+  readonly password: string;
 }
 
 /**
@@ -32,8 +32,7 @@ export function urlPrinter(options: Options): (login: Login, address: Address) =
   const form = options.for === undefined ? undefined : formFor(options.for);
   return ({ database, user, password }, address) => {
     const url =
-      form?.({ ...address, database, user, password: password ?? '' }) ??
-      urlOf(address, user, password, database);
+      form?.({ ...address, database, user, password }) ?? urlOf(address, user, password, database);
     const all = { url, database, user, password, ...address };
     print(options.json === true ? JSON.stringify(all, null, 2) : url);
     if (form === undefined && process.stdout.isTTY)

@@ -28,6 +28,7 @@ const FOR_ONE_SHARD = [
   'account url',
   'account list',
   'account rotate',
+  'account drop',
   'switchover',
   'verify',
   'pause',

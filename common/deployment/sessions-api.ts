@@ -22,6 +22,10 @@ export interface Forecast {
   readonly risks: readonly string[];
 }
 
+/** The risk of a session that may have logged in with the older of its account's two passwords. */
+export const USES_OLD_PASSWORD = 'closed once the old password of its account is discarded';
+export const UNCHECKED_PASSWORD = 'closed if its password has changed, which could not be checked';
+
 /** A client of a gateway. Clients control its strings, so escape them for display. */
 export interface ClientSession {
   readonly shard: number;

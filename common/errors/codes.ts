@@ -118,7 +118,8 @@ export const ERROR_CODES = {
     remedy: 'Choose another database name, or delete that Secret if it is unused.',
   },
   PASSWORD_ROTATION_REFUSED: {
-    description: "An application's account is locked, or already has two passwords.",
+    description:
+      "An application's account is locked, already has two passwords, or has sessions with the old one.",
     remedy: 'Unlock it, or finish its [rotation](../guides/databases.md#rotate-a-password).',
   },
   DATABASE_COMMAND_FAILED: {

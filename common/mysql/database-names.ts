@@ -54,14 +54,14 @@ export function checkUserName(name: string, remedy: string): void {
 }
 
 /** The kinds of accounts that own no database. */
-export const ROLES = ['read-only', 'admin', 'cdc'] as const;
+export const ROLES = ['read-only', 'read-write', 'migrator', 'admin', 'cdc'] as const;
 export type Role = (typeof ROLES)[number];
 
 const ACCOUNT_KEY = 'account/';
 
 /**
- * Returns the key under which the credentials of a read-only, admin or CDC account are stored. A
- * database owner's key is just the database name.
+ * Returns the key under which the credentials of an account are stored. The key of a
+ * database's first account is the database name instead.
  */
 export const accountKey = (user: string): string => `${ACCOUNT_KEY}${user}`;
 

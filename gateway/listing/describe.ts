@@ -1,4 +1,9 @@
-import type { ClientSession, Forecast } from '../../common/deployment/sessions-api.ts';
+import {
+  UNCHECKED_PASSWORD,
+  USES_OLD_PASSWORD,
+  type ClientSession,
+  type Forecast,
+} from '../../common/deployment/sessions-api.ts';
 import { redacted, SHOWN_CHARACTERS } from '../../common/sql/redact.ts';
 import { COM } from '../protocol/constants.ts';
 import type { Commands } from '../session/commands/dispatch.ts';
@@ -13,7 +18,16 @@ const CANNOT_LOG_IN: Forecast = {
   reason: 'the password with which it logged in is no longer valid',
   risks: [],
 };
-const UNCHECKED = 'closed if its password has changed, which could not be checked';
+
+/** Whether a member accepts the password of a session. An `old` one is accepted until it is discarded. */
+export type PasswordState = 'valid' | 'old' | 'refused' | 'unknown';
+
+const PASSWORD_RISKS: Readonly<Record<PasswordState, readonly string[]>> = {
+  valid: [],
+  old: [USES_OLD_PASSWORD],
+  refused: [],
+  unknown: [UNCHECKED_PASSWORD],
+};
 
 function stateOf({ isIdle, commands }: Observed): ClientSession['state'] {
   if (isIdle) return 'idle';
@@ -38,21 +52,20 @@ function preparedRisk({ prepared, coordinator }: Commands): string | undefined {
   return undefined;
 }
 
-function failoverOf({ commands }: Observed, isRefused: boolean | undefined): Forecast {
+function failoverOf({ commands }: Observed, password: PasswordState): Forecast {
   if (commands === undefined) return CONTINUES;
   // A binary log stream has left its SQL session, and needs only a login to resume.
   const forecast = commands.replication.isStreaming ? CONTINUES : commands.coordinator.forecast();
   if (forecast.outcome === 'close') return forecast;
-  if (isRefused === true) return CANNOT_LOG_IN;
-  const more = [preparedRisk(commands) ?? [], isRefused === undefined ? UNCHECKED : []].flat();
+  if (password === 'refused') return CANNOT_LOG_IN;
+  const more = [preparedRisk(commands) ?? [], PASSWORD_RISKS[password]].flat();
   return { ...forecast, risks: [...forecast.risks, ...more] };
 }
 
 /**
  * Describes a session from the gateway's memory. It sends nothing on the session's connections.
- * @param isRefused whether a member would refuse the session's password; undefined if unknown
  */
-export function describeSession(session: Observed, isRefused: boolean | undefined): ClientSession {
+export function describeSession(session: Observed, password: PasswordState): ClientSession {
   const { client, shard, connector, commands, since } = session;
   const { id, isReadOnly, isSite, account } = connector.identity;
   const coordinator = commands?.coordinator;
@@ -73,6 +86,6 @@ export function describeSession(session: Observed, isRefused: boolean | undefine
     seconds: Math.round((performance.now() - since) / 100) / 10,
     inTransaction: coordinator?.recorder.state.isInTransaction ?? false,
     statement: statementOf(session),
-    failover: failoverOf(session, isRefused),
+    failover: failoverOf(session, password),
   };
 }

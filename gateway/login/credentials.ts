@@ -1,9 +1,10 @@
 import type { Member } from '../../common/mysql-client/connections/connections.ts';
 import type { Topology } from '../../common/mysql-client/topology/topology.ts';
+import { fingerprintOf } from '../../common/mysql/password-fingerprint.ts';
 import { coalesced } from '../coalesced.ts';
 import { ServerError } from '../errors.ts';
 import type { Account } from '../members/backend.ts';
-import { READ_PASSWORDS } from '../procedures/sessions.ts';
+import { CHECK_FINGERPRINT, READ_PASSWORDS } from '../procedures/sessions.ts';
 import { ERRNO } from '../protocol/constants.ts';
 import { accessDenied } from './authenticator.ts';
 
@@ -76,6 +77,7 @@ export class Credential {
    * necessarily use the password with this fingerprint.
    */
   #fingerprint: string | undefined;
+  #slowHash: Promise<string> | undefined;
   #canBeLocked = true;
   #refreshedAt = -Infinity;
   /** The last known result of a login, and the account's fingerprints at that time. */
@@ -138,6 +140,19 @@ export class Credential {
     if (fingerprints !== undefined && isRefused !== undefined)
       this.#known = { fingerprints, isRefused };
     return isRefused;
+  }
+
+  /** Whether the account has two passwords, and this one is not known to be the newer. Never rejects. */
+  async mayBeOld(): Promise<boolean> {
+    const pool = this.#topology.primary()?.pool;
+    const passwords = pool && (await this.#read(pool.member));
+    if (passwords?.fingerprints.length === 1) return false;
+    const user = this.account.user.toString();
+    const fingerprint = await (this.#slowHash ??= fingerprintOf(user, this.account.password));
+    const result = await pool
+      ?.run(`CALL ${CHECK_FINGERPRINT}(?, ?)`, [user, fingerprint], QUERY)
+      .catch(() => undefined);
+    return Number(result?.sets[0]?.[0]?.['isNewest']) !== 1;
   }
 
   #isReplacedIn(fingerprints: readonly string[] | undefined): boolean {

@@ -14,7 +14,9 @@ import { CLEAR_INSERT_ID, RESTORE_COUNTS, RESULT_ROUTINES } from './results.ts';
 import { qualified, type Routines } from './routine.ts';
 import {
   CHECK_ACCOUNT,
+  CHECK_FINGERPRINT,
   CHECK_LIMITS,
+  KILL_AS_ADMIN,
   ENTER,
   FIND_SESSION,
   READ_PASSWORDS,
@@ -78,7 +80,9 @@ export const GRANTS_TO_GATEWAY: readonly string[] = [
     LIST_DEPENDENT_TABLES,
     LIST_INDEXES,
     CHECK_ACCOUNT,
+    CHECK_FINGERPRINT,
     CHECK_LIMITS,
+    KILL_AS_ADMIN,
     FIND_SESSION,
     READ_PASSWORDS,
     RECORD_EPOCH,

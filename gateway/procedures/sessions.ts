@@ -8,8 +8,10 @@ export const ENTER = qualified('gateway_enter_8');
 export const SWITCH_TAG = qualified('gateway_switch_tag_1');
 export const CHECK_ACCOUNT = qualified('gateway_check_account_1');
 export const READ_PASSWORDS = qualified('gateway_read_passwords_1');
+export const CHECK_FINGERPRINT = qualified('gateway_check_fingerprint_1');
 export const CHECK_LIMITS = qualified('gateway_check_limits_1');
 export const FIND_SESSION = qualified('gateway_find_session_1');
+export const KILL_AS_ADMIN = qualified('gateway_kill_as_admin_1');
 
 const ACCOUNT = 'account VARCHAR(32) CHARSET utf8mb4 COLLATE utf8mb4_bin';
 
@@ -96,6 +98,11 @@ const CREATE_READ_PASSWORDS = `CREATE PROCEDURE ${READ_PASSWORDS}(${ACCOUNT})
     SHA2(user_attributes->>'$.additional_password', 256) AS retained
   FROM mysql.user WHERE user = account AND host = '%'`;
 
+/** Tells whether a password is the last one that holdfast has set. See `fingerprintOf`. */
+const CREATE_CHECK_FINGERPRINT = `CREATE PROCEDURE ${CHECK_FINGERPRINT}(${ACCOUNT}, fingerprint VARBINARY(32))
+  SELECT user_attributes->>'$.metadata.holdfast' <=> fingerprint AS isNewest
+  FROM mysql.user WHERE user = account AND host = '%'`;
+
 /** Tells whether an account's connections or queries are limited. A login of its own would count. */
 const CREATE_CHECK_LIMITS = `CREATE PROCEDURE ${CHECK_LIMITS}(${ACCOUNT})
   SELECT max_questions OR max_connections OR max_user_connections OR @@global.max_user_connections AS isLimited
@@ -111,12 +118,29 @@ const CREATE_FIND_SESSION = `CREATE PROCEDURE ${FIND_SESSION}(id BIGINT UNSIGNED
   FROM ${MARKS} JOIN performance_schema.threads USING (thread_id)
   WHERE variable_name = CONCAT('${SESSION_MARK}', id) ORDER BY thread DESC`;
 
+/**
+ * Kills an application's session for an account of the role `admin`. That role cannot have
+ * CONNECTION_ADMIN, which would also let it write despite `offline_mode` and `read_only`.
+ */
+const CREATE_KILL_AS_ADMIN = `CREATE PROCEDURE ${KILL_AS_ADMIN}(${ACCOUNT}, victim BIGINT UNSIGNED, only_query BOOL)
+  IF NOT EXISTS (SELECT 1 FROM mysql.user WHERE user = account AND host = '%'
+      AND create_user_priv = 'Y' AND user_attributes->>'$.metadata.holdfast_role' = 'admin')
+    OR NOT EXISTS (SELECT 1 FROM performance_schema.threads WHERE processlist_id = victim
+      AND LEFT(processlist_user, 9) <> 'holdfast_'
+      AND processlist_user NOT IN ('root', 'system user', 'event_scheduler')) THEN
+    SIGNAL SQLSTATE '45000';
+  ELSEIF only_query THEN KILL QUERY victim;
+  ELSE KILL victim;
+  END IF`;
+
 export const SESSION_ROUTINES: Routines = {
   [TICKET_KEY]: CREATE_TICKET_KEY,
   [ENTER]: CREATE_ENTER,
   [SWITCH_TAG]: CREATE_SWITCH_TAG,
   [CHECK_ACCOUNT]: CREATE_CHECK_ACCOUNT,
   [READ_PASSWORDS]: CREATE_READ_PASSWORDS,
+  [CHECK_FINGERPRINT]: CREATE_CHECK_FINGERPRINT,
+  [KILL_AS_ADMIN]: CREATE_KILL_AS_ADMIN,
   [CHECK_LIMITS]: CREATE_CHECK_LIMITS,
   [FIND_SESSION]: CREATE_FIND_SESSION,
 };

@@ -114,6 +114,7 @@ export const ERRNO = {
   serverShutdown: 1053,
   syntax: 1064,
   noSuchThread: 1094,
+  killDenied: 1095,
   tableAccessDenied: 1142,
   noSuchTable: 1146,
   packetTooLarge: 1153,

@@ -36,7 +36,7 @@ export function scopeReason(
   if ((role === 'admin') === (databases.length === 0)) return undefined;
   return role === 'admin'
     ? `an administrator has all databases of its shard. Omit ${option}`
-    : `the role ${role} needs the databases that it may read. List them in ${option}`;
+    : `the role ${role} needs the databases that it may use. List them in ${option}`;
 }
 
 function declaration(name: string, given: unknown): AccountDeclaration {
@@ -91,7 +91,7 @@ export const accounts = Type.Unsafe<AccountDeclaration[]>({
       role: { enum: ROLES, description: 'It cannot change later.' },
       databases: {
         type: ['array', 'string'],
-        description: 'The databases that a read-only or cdc account may read.',
+        description: 'The databases that the account may use. Not for admin.',
       },
       requireTls: {
         type: 'boolean',
@@ -108,5 +108,5 @@ export const accounts = Type.Unsafe<AccountDeclaration[]>({
   expected: FORM,
   normalize,
   description:
-    '[Accounts](../guides/databases.md#accounts) for people and tools: a map from a user name to `{role: ROLE, databases: [NAME], requireTls: true, shard: K, passwordSecret: NAME, copyTo: [NAMESPACE]}`. The roles are `read-only`, `admin` and `cdc`. Removing one drops nothing.',
+    '[Accounts](../guides/databases.md#accounts) for people and tools: a map from a user name to `{role: ROLE, databases: [NAME], requireTls: true, shard: K, passwordSecret: NAME, copyTo: [NAMESPACE]}`. The roles are `read-only`, `read-write`, `migrator`, `admin` and `cdc`. Removing one drops nothing.',
 });

@@ -3,7 +3,7 @@ import type { Member, MemberPool } from '../../../common/mysql-client/connection
 import type { Kill, Statement } from '../../decide/statements/statement.ts';
 import { ServerError } from '../../errors.ts';
 import { HEARTBEAT_MS } from '../../failover/lease.ts';
-import { FIND_SESSION } from '../../procedures/sessions.ts';
+import { FIND_SESSION, KILL_AS_ADMIN } from '../../procedures/sessions.ts';
 import { ERRNO, HEADER } from '../../protocol/constants.ts';
 import { okPacket, Packets, queryPacket } from '../../protocol/packets.ts';
 import type { RecoveryCoordinator } from '../recovery/coordinator.ts';
@@ -74,6 +74,34 @@ async function findSession(
 }
 
 /**
+ * Repeats a KILL that MySQL has denied, through a procedure that allows it to the role `admin`.
+ * @param response MySQL's response, which is returned unless the procedure succeeds
+ */
+async function orAsAdmin(
+  coordinator: RecoveryCoordinator,
+  statement: Statement | undefined,
+  { member, id }: Thread,
+  response: Packets,
+): Promise<Packets> {
+  if (!isError(response, ERRNO.killDenied) || statement === undefined) return response;
+  const { identity, context } = coordinator.connector;
+  const values = [identity.account.user.toString(), id, statement.kill?.scope === 'QUERY'];
+  const result = await context.writableSite
+    .poolOf(member.name)
+    ?.run(`CALL ${KILL_AS_ADMIN}(?, ?, ?)`, values, { deadlineMs: 5000 })
+    .catch(() => undefined);
+  // This statement also clears the error from the session's diagnostics.
+  return result === undefined
+    ? response
+    : coordinator.serve({ packet: queryPacket('DO 0'), statement });
+}
+
+function isError(packets: Packets, errno: number): boolean {
+  const [first] = packets.payloads();
+  return first?.[0] === HEADER.error && first.readUInt16LE(1) === errno;
+}
+
+/**
  * Handles a KILL whose connection ID was assigned by a gateway during the handshake. The session to
  * kill may belong to another gateway, and run on another member. MySQL itself checks that the
  * client's account may kill that session.
@@ -85,8 +113,7 @@ export async function killSession(
   kill: Kill,
 ): Promise<Packets> {
   const packets = await findAndKill(coordinator, statement, kill);
-  const [first] = packets.payloads();
-  if (first?.[0] !== HEADER.error || first.readUInt16LE(1) !== ERRNO.noSuchThread) return packets;
+  if (!isError(packets, ERRNO.noSuchThread)) return packets;
   // The session to kill was not found, but it may exist and have just lost its connection to MySQL.
   // The gateway that owns the session reports such a disconnect only in its next heartbeat. Wait
   // for that heartbeat, and search once more.
@@ -105,12 +132,19 @@ async function findAndKill(
   // If no session was found, send the client's connection ID unchanged, so that MySQL returns its
   // usual "Unknown thread id" error.
   const sql = `KILL ${scope} ${thread?.id ?? id}`;
-  if (thread === undefined || thread.member.name === link.backend.member.name)
-    return coordinator.serve({ packet: queryPacket(sql), statement, onlyOn: link.backend });
+  if (thread === undefined || thread.member.name === link.backend.member.name) {
+    const response = await coordinator.serve({
+      packet: queryPacket(sql),
+      statement,
+      onlyOn: link.backend,
+    });
+    return thread === undefined ? response : orAsAdmin(coordinator, statement, thread, response);
+  }
   try {
     await connector.visit(thread.member, (backend) => backend.query(sql));
   } catch (error) {
-    if (error instanceof ServerError) return Packets.of([error.packet]);
+    if (error instanceof ServerError)
+      return orAsAdmin(coordinator, statement, thread, Packets.of([error.packet]));
     throw error;
   }
   await coordinator.settled();
@@ -131,5 +165,7 @@ export async function killThread(
   const { backend } = coordinator.link;
   const moved = await findSession(coordinator, id, 'primary');
   if (moved === 'moving') return coordinator.serve(MOVING);
-  return coordinator.serve((moved?.id ?? id) === id ? { ...command, onlyOn: backend } : AMBIGUOUS);
+  if ((moved?.id ?? id) !== id) return coordinator.serve(AMBIGUOUS);
+  const response = await coordinator.serve({ ...command, onlyOn: backend });
+  return orAsAdmin(coordinator, command.statement, { member: backend.member, id }, response);
 }

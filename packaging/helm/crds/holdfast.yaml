@@ -343,7 +343,7 @@ spec:
                   description: "Databases to create, each with an account: a list of names, or a map from a name to `{user: NAME, also: [NAME], requireTls: true, shard: K, passwordSecret: NAME, copyTo: [NAMESPACE]}`, where all keys are optional. Removing one drops nothing. Default: []."
                   x-kubernetes-preserve-unknown-fields: true
                 accounts:
-                  description: "Accounts for people and tools: a map from a user name to `{role: ROLE, databases: [NAME], requireTls: true, shard: K, passwordSecret: NAME, copyTo: [NAMESPACE]}`. The roles are `read-only`, `admin` and `cdc`. Removing one drops nothing. Default: []."
+                  description: "Accounts for people and tools: a map from a user name to `{role: ROLE, databases: [NAME], requireTls: true, shard: K, passwordSecret: NAME, copyTo: [NAMESPACE]}`. The roles are `read-only`, `read-write`, `migrator`, `admin` and `cdc`. Removing one drops nothing. Default: []."
                   x-kubernetes-preserve-unknown-fields: true
                 redis:
                   type: object

@@ -81,6 +81,15 @@ export function secretStore(
       checkShard(secret, shard);
       return credentialsIn(secret, key);
     },
+    async remove(key) {
+      for (const namespace of copiesOf(await getSecret(kube, key))) {
+        const other = kube.in(namespace);
+        const copy = await getSecret(other, key);
+        if (copy?.metadata.annotations?.[COPY_OF] === kube.namespace)
+          await other.delete('secrets', secretNameOf(key));
+      }
+      await kube.delete('secrets', secretNameOf(key));
+    },
     async write(credentials, address) {
       const key = keyOf(credentials);
       const found = await getSecret(kube, key);

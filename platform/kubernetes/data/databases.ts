@@ -14,7 +14,7 @@ import { hasStatus } from '../../../common/kubernetes-client/api.ts';
 import type { Kube } from '../../../common/kubernetes-client/client.ts';
 import { streamOptions } from '../../../common/mysql-client/connections/encryption.ts';
 import { LOOPBACK, USERS } from '../../../common/names.ts';
-import type { Databases } from '../../maintenance/databases/adapter.ts';
+import type { Databases, Wanted } from '../../maintenance/databases/adapter.ts';
 import { requestFor, type Declared } from '../../maintenance/databases/declared.ts';
 import { serviceAddress } from '../../maintenance/databases/secret.ts';
 import { ignoreForbidden } from '../access/forbidden.ts';
@@ -84,18 +84,25 @@ export function kubernetesDatabases(
 }
 
 /**
- * Checks that a generated password would last. The declarations are read from the reconciler's
- * Deployment; without permission to read it, nothing is checked.
- * @throws Problem if the account's password comes from a `passwordSecret`
+ * Finds an account in the settings, which are read from the reconciler's Deployment. Without
+ * permission to read that, it finds none.
  */
-export async function refuseSuppliedPassword(installation: Kube, user: string): Promise<void> {
+export async function declarationOf(installation: Kube, user: string): Promise<Wanted | undefined> {
   const deployment = await installation
     .find('deployments', WORKLOADS.maintenance)
     .catch(ignoreForbidden);
   const variables = deployment?.spec.template.spec?.containers.flatMap(({ env = [] }) => env);
   const declared = variables?.find(({ name }) => name === 'DATABASES')?.value ?? '[]';
   const { accounts } = requestFor(JSON.parse(declared) as readonly Declared[]);
-  const secret = accounts.find((account) => account.user === user)?.passwordSecret;
+  return accounts.find((account) => account.user === user);
+}
+
+/**
+ * Checks that a generated password would last.
+ * @throws Problem if the account's password comes from a `passwordSecret`
+ */
+export async function refuseSuppliedPassword(installation: Kube, user: string): Promise<void> {
+  const secret = (await declarationOf(installation, user))?.passwordSecret;
   if (secret === undefined) return;
   throw new Problem(
     `Cannot rotate the password of ${user}: it comes from the Secret ${secret}. Change the key ` +

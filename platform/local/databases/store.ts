@@ -57,5 +57,12 @@ export function fileStore(dataDir: string): CredentialStore {
         writeAll(path, [...all.filter((one) => keyOf(one) !== keyOf(credentials)), credentials]);
       return Promise.resolve();
     },
+    remove: (key) => {
+      writeAll(
+        path,
+        readAll(path).filter((one) => keyOf(one) !== key),
+      );
+      return Promise.resolve();
+    },
   };
 }

@@ -10,7 +10,7 @@ export interface Address {
   readonly followsFailovers: boolean;
 }
 
-/** The login that holdfast stores for a database, or for an account with a role. */
+/** The login that holdfast stores for a database, or for another account. */
 export interface Credentials {
   /** The login's key in the credential store. Default: the database name. */
   readonly key?: string;
@@ -55,6 +55,8 @@ export interface CredentialStore {
   readonly read: (key: string) => Promise<Credentials | undefined>;
   /** Writes atomically. Does nothing if the same values are already stored. */
   readonly write: (credentials: Credentials, address: Address) => Promise<void>;
+  /** Deletes a login, if it is stored. */
+  readonly remove: (key: string) => Promise<void>;
   /**
    * Reads the password from a user's Secret. Only Kubernetes has this.
    * @throws Problem if the Secret has no usable password
@@ -88,9 +90,9 @@ export const serverOf = ({ host, port }: Address): string =>
 export function urlOf(
   address: Address,
   user: string,
-  password: string | null,
+  password: string,
   database: string | null,
 ): string {
-  const login = password === null ? user : `${user}:${encodeURIComponent(password)}`;
+  const login = `${user}:${encodeURIComponent(password)}`;
   return `mysql://${login}@${serverOf(address)}/${encodeURIComponent(database ?? '')}`;
 }

@@ -1,12 +1,20 @@
 import { Problem } from '../../../common/errors/problem.ts';
+import { accountKey } from '../../../common/mysql/database-names.ts';
+import { fingerprintOf } from '../../../common/mysql/password-fingerprint.ts';
 import { newSecret } from '../../../common/security/secrets.ts';
 import { quoted } from '../../../common/sql/quote.ts';
 import { refuseCopies } from '../../../data/import/migration-guard.ts';
 import { keyOf, subjectOf, type Address, type Databases, type Wanted } from './adapter.ts';
 import { adopt, finishAdoption } from './adopt.ts';
-import { accessChange, changeAccess, grantInitial, type AccessChange } from './grants.ts';
+import {
+  accessChange,
+  changeAccess,
+  grantInitial,
+  upgradeAdmin,
+  type AccessChange,
+} from './grants.ts';
 import { accountsOf, hasDatabase, hasPassword, type Account } from './observe.ts';
-import { fingerprintOf, marked } from './password-fingerprints.ts';
+import { marked } from './password-fingerprints.ts';
 import { onPrimary, type Primary, type Query } from './primary.ts';
 
 export interface Created extends AccessChange {
@@ -18,13 +26,9 @@ export interface Created extends AccessChange {
    * already had two passwords, and the older of those is no longer valid.
    */
   readonly outcome: 'created' | 'unchanged' | 'password added' | 'password replaced';
-  /** Null if the account already existed and its password is unknown. */
-  readonly password: string | null;
-  /**
-   * False if the account's credentials were not saved, because the credential store already has
-   * another account's credentials for this database.
-   */
-  readonly isStored: boolean;
+  readonly password: string;
+  /** The key of the login in the credential store. */
+  readonly key: string;
   readonly address: Address;
   /**
    * Messages that list the imported views, routines, triggers and scheduled events whose definer
@@ -42,20 +46,20 @@ const isPending = ({ isLocked, mark }: Account, key: string): boolean =>
 
 /** Returns the advice for the error message when a user name is already taken. */
 export function anotherName({ role, isDeclared }: Wanted): string {
-  if (role !== undefined) return 'Choose another name, or drop that account with DROP USER.';
+  if (role !== undefined)
+    return 'Choose another name, or drop that account with npx holdfast account drop.';
   return `Choose another name ${isDeclared ? 'in the setting databases' : 'with --user'}.`;
 }
 
 /** Explains why an existing account does not match the request; undefined if it matches. */
-function whyUnrelated(
-  account: Account | undefined,
-  { database, user, role }: Wanted,
-): string | undefined {
+function whyUnrelated(account: Account | undefined, wanted: Wanted): string | undefined {
+  const { database, user, role } = wanted;
   if (account !== undefined && account.role !== null)
     return account.role === role ? undefined : `it exists with the role ${account.role}`;
   if (role !== undefined) return `that user name exists without the role ${role}`;
-  const owned = account?.storedWith ?? account?.databases.find((name) => name === database);
-  if (account !== undefined && (owned === database || isPending(account, database)))
+  const first = account?.storedWith === accountKey(user) ? undefined : account?.storedWith;
+  const owned = first ?? account?.databases.find((name) => name === database);
+  if (account !== undefined && (owned === database || isPending(account, keyOf(wanted))))
     return undefined;
   return owned === undefined
     ? `that user name exists, and '${user}'@'%' does not have all privileges on ${database}`
@@ -92,7 +96,7 @@ async function checkAccess(
   for (const name of accessChange(wanted, account).granted) {
     if (await hasDatabase(query, name)) continue;
     throw new Problem(
-      `Cannot let ${wanted.user} read the database ${name}: it does not exist. Nothing was changed. ` +
+      `Cannot let ${wanted.user} use the database ${name}: it does not exist. Nothing was changed. ` +
         'Create it first, or check the name with npx holdfast database list.',
       { code: 'OPERATION_REFUSED' },
     );
@@ -113,34 +117,40 @@ async function checkMigration(
   const operation = `Cannot set up the account ${user}`;
   if (role === 'admin' && (account === undefined || isPending(account, keyOf(wanted))))
     await refuseCopies(query, 'all', operation);
-  if (role !== undefined) return;
-  const isSetUp = account?.storedWith === database && (await hasDatabase(query, database));
+  if (role !== undefined && role !== 'read-write' && role !== 'migrator') return;
+  const isSetUp = account?.storedWith === keyOf(wanted) && (await hasDatabase(query, database));
   const { granted } = accessChange(wanted, account);
   await refuseCopies(query, isSetUp ? granted : [database, ...granted], operation);
 }
 
-interface Login extends Pick<Created, 'isStored'> {
+interface Login {
   readonly password: string;
   /** Whether the password comes from the account's `passwordSecret`. */
   readonly isSupplied: boolean;
 }
 
 /**
- * Chooses the password, and whether to save it in the credential store. If the store already has
- * another account's login for the database, that login is replaced only if the new account is
- * declared in the settings.
+ * Gives a database's further account a key of its own in the credential store. Only a declared
+ * account replaces the database's stored login.
  */
+async function withKey({ read }: Primary, wanted: Wanted): Promise<Wanted> {
+  const { user, isDeclared } = wanted;
+  const stored = await read(keyOf(wanted));
+  return isDeclared || (stored?.user ?? user) === user
+    ? wanted
+    : { ...wanted, key: accountKey(user) };
+}
+
 async function chooseLogin(
   { read, readSupplied }: Primary,
   wanted: Wanted,
   fresh: string,
 ): Promise<Login> {
-  const { user, isDeclared, passwordSecret } = wanted;
+  const { user, passwordSecret } = wanted;
   const stored = await read(keyOf(wanted));
   const supplied = passwordSecret === undefined ? undefined : await readSupplied?.(passwordSecret);
   return {
     password: supplied ?? (stored?.user === user ? stored.password : fresh),
-    isStored: isDeclared || stored === undefined || stored.user === user,
     isSupplied: supplied !== undefined,
   };
 }
@@ -166,7 +176,7 @@ async function adoptImported(
   wanted: Wanted,
   isNew: boolean,
 ): Promise<readonly string[]> {
-  if (wanted.role !== undefined) return [];
+  if (wanted.key !== undefined) return [];
   if (isNew || !wanted.isDeclared) return adopt(query, wanted);
   await finishAdoption(query, wanted.user);
   return [];
@@ -197,10 +207,11 @@ async function setRequirement(
  */
 export async function ensureDatabase(
   primary: Primary,
-  wanted: Wanted,
+  requested: Wanted,
   fresh: string,
 ): Promise<Created> {
   const { query, store } = primary;
+  const wanted = await withKey(primary, requested);
   const { key, user } = wanted;
   const account = await existingAccount(query, wanted);
   await checkAccess(query, wanted, account);
@@ -213,7 +224,7 @@ export async function ensureDatabase(
     user,
     password: login.password,
   };
-  if (login.isStored && !login.isSupplied) await store(credentials);
+  if (!login.isSupplied) await store(credentials);
   const created = await ensureAccount(primary, wanted, account, { ...login, database });
   if (login.isSupplied) await store(credentials);
   return created;
@@ -224,7 +235,7 @@ async function ensureAccount(
   primary: Primary,
   wanted: Wanted,
   account: Account | undefined,
-  { database, password, isStored }: Login & Pick<Created, 'database'>,
+  { database, password }: Login & Pick<Created, 'database'>,
 ): Promise<Created> {
   const { query, address } = primary;
   const { user, role } = wanted;
@@ -232,8 +243,8 @@ async function ensureAccount(
   if (role === undefined && !(await hasDatabase(query, database)))
     await query(`CREATE DATABASE IF NOT EXISTS ${quoted(database)}`);
 
-  const fingerprint = fingerprintOf(user, password);
-  const attribute = marked(fingerprint, isStored ? key : undefined);
+  const fingerprint = await fingerprintOf(user, password);
+  const attribute = marked(fingerprint, key);
   const setPassword = (option: string): Promise<unknown> =>
     query(`ALTER USER ?@'%' IDENTIFIED BY ? ${option} ${attribute}`, [user, password]);
   if (account === undefined) {
@@ -245,14 +256,14 @@ async function ensureAccount(
   const access = await changeAccess(query, wanted, account);
   const isNew = account === undefined || isPending(account, key);
   if (isNew) await grantInitial(query, wanted);
-  const adoption = isStored ? await adoptImported(query, wanted, isNew) : [];
-  const result = { database, password, isStored, address, adoption, ...changed, ...access };
+  else if (role === 'admin') await upgradeAdmin(query, user);
+  const adoption = await adoptImported(query, wanted, isNew);
+  const result = { database, password, key, address, adoption, ...changed, ...access };
   if (isNew) {
     await setPassword('ACCOUNT UNLOCK');
     return { ...result, outcome: 'created' };
   }
   if (account.mark === fingerprint) return { ...result, outcome: 'unchanged' };
-  if (!isStored) return { ...result, password: null, outcome: 'unchanged' };
   if (await hasPassword(query, user, password)) {
     // Setting it again would revoke the secondary password, or violate password_history.
     await query(`ALTER USER ?@'%' ${attribute}`, [user]);

@@ -7,7 +7,7 @@ import type { Query } from './primary.ts';
 
 /*
  * Privileges of application accounts. None gets SUPER or CONNECTION_ADMIN (which bypass `read_only`
- * and `offline_mode`), RELOAD, ROLE_ADMIN, or a privilege that allows `SET sql_log_bin`. MySQL
+ * and `offline_mode`), RELOAD, SYSTEM_USER, or a privilege that allows `SET sql_log_bin`. MySQL
  * roles are not used, because tools look up their privileges directly in the grant tables.
  */
 
@@ -19,12 +19,14 @@ const WRITE = `INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, REFERENCES, T
  * OPTION: see common/servers/mysql/accounts.ts.
  */
 const ADMIN = `${WRITE}, SELECT, SHOW VIEW, SHOW_ROUTINE, SHOW DATABASES, EVENT, LOCK TABLES,
-  CREATE TEMPORARY TABLES, CREATE USER, CREATE ROLE, DROP ROLE, PROCESS, REPLICATION CLIENT,
+  CREATE TEMPORARY TABLES, CREATE USER, CREATE ROLE, DROP ROLE, ROLE_ADMIN, PROCESS, REPLICATION CLIENT,
   REPLICATION SLAVE, BACKUP_ADMIN, FLUSH_TABLES, FLUSH_PRIVILEGES, SET_ANY_DEFINER,
   ALLOW_NONEXISTENT_DEFINER`;
 
 const GLOBAL: Readonly<Record<Role, readonly string[]>> = {
   'read-only': [],
+  'read-write': [],
+  migrator: [],
   cdc: ["GRANT REPLICATION SLAVE, REPLICATION CLIENT, FLUSH_TABLES ON *.* TO ?@'%'"],
   admin: [
     `GRANT ${ADMIN} ON *.* TO ?@'%' WITH GRANT OPTION`,
@@ -35,12 +37,25 @@ const GLOBAL: Readonly<Record<Role, readonly string[]>> = {
 };
 
 /**
- * Returns a role's per-database privileges. Read-only roles do not get EXECUTE, because a routine
+ * Each role's privileges on its databases. Read-only roles do not get EXECUTE, because a routine
  * can write with the privileges of its definer.
  */
-function privilegesOf(role: Role | undefined): string {
-  if (role === undefined) return 'ALL';
-  return role === 'cdc' ? 'SELECT, SHOW VIEW, LOCK TABLES' : 'SELECT, SHOW VIEW';
+const PER_DATABASE: Readonly<Record<Role, string>> = {
+  'read-only': 'SELECT, SHOW VIEW',
+  cdc: 'SELECT, SHOW VIEW, LOCK TABLES',
+  'read-write':
+    'SELECT, SHOW VIEW, LOCK TABLES, INSERT, UPDATE, DELETE, EXECUTE, CREATE TEMPORARY TABLES',
+  migrator: 'ALL',
+  admin: 'ALL',
+};
+
+/** Gives an admin account from an earlier release the privilege that it lacks. */
+export async function upgradeAdmin(query: Query, user: string): Promise<void> {
+  const found = await query(
+    "SELECT 1 FROM mysql.global_grants WHERE USER = ? AND HOST = '%' AND PRIV = 'ROLE_ADMIN'",
+    [user],
+  );
+  if (found.length === 0) await query("GRANT ROLE_ADMIN ON *.* TO ?@'%' WITH GRANT OPTION", [user]);
 }
 
 /**
@@ -88,7 +103,10 @@ export async function changeAccess(
   if (granted.length + revoked.length === 0) return change;
   for (const name of revoked) await query("REVOKE ALL ON ??.* FROM ?@'%'", [name, user]);
   for (const name of granted)
-    await query(`GRANT ${privilegesOf(role)} ON ??.* TO ?@'%'`, [name, user]);
+    await query(`GRANT ${role === undefined ? 'ALL' : PER_DATABASE[role]} ON ??.* TO ?@'%'`, [
+      name,
+      user,
+    ]);
   const access = [...(account?.access ?? []).filter((name) => !revoked.includes(name)), ...granted];
   await query("ALTER USER ?@'%' ATTRIBUTE ?", [user, JSON.stringify({ holdfast_access: access })]);
   return change;

@@ -19,7 +19,7 @@ export interface Account {
    */
   readonly storedWith: string | null;
   /**
-   * The role (`read-only`, `cdc` or `admin`) from the account attribute `holdfast_role`, if any.
+   * The role, such as `read-only`, from the account attribute `holdfast_role`, if any.
    */
   readonly role: string | null;
   /** The databases in the `holdfast_access` attribute on which the account still has privileges. */
@@ -166,7 +166,8 @@ export async function listAccounts(query: Query): Promise<readonly ListedAccount
 export async function ownersOf(query: Query, database: string): Promise<readonly string[]> {
   const rows = await query<{ user: string }>(
     `SELECT User AS user FROM mysql.db WHERE Db = ? AND Host = '%' AND ${HAS_ALL}
-      AND User NOT REGEXP '^holdfast_'`,
+      AND User NOT REGEXP '^holdfast_'
+      AND User NOT IN (SELECT User FROM mysql.user WHERE ${ROLE} IS NOT NULL)`,
     [database],
   );
   return rows.map(({ user }) => user);

@@ -1,18 +1,9 @@
-import { scryptSync } from 'node:crypto';
-
 /*
  * Each statement that sets a password also stores a hash of the password (its fingerprint) in the
  * account's `holdfast` attribute. The attribute is replicated, cloned and backed up with the
  * account. By reading the fingerprint, holdfast can tell whether an interrupted password change was
  * committed, and whether a saved password matches an account restored from a backup.
  */
-
-/**
- * Hashes a password for storage in an account attribute. The hash is slow (scrypt), because an
- * administrator may have chosen a guessable password.
- */
-export const fingerprintOf = (user: string, password: string): string =>
-  scryptSync(password, `holdfast ${user}`, 16).toString('base64url');
 
 /**
  * Builds the ATTRIBUTE clause of CREATE USER or ALTER USER. If an optional argument is omitted, the

@@ -1,8 +1,9 @@
 import { Problem } from '../../../common/errors/problem.ts';
 import { accountKey } from '../../../common/mysql/database-names.ts';
+import { fingerprintOf } from '../../../common/mysql/password-fingerprint.ts';
 import type { Credentials } from './adapter.ts';
 import { accountsOf, type Account } from './observe.ts';
-import { fingerprintOf, marked } from './password-fingerprints.ts';
+import { marked } from './password-fingerprints.ts';
 import type { Primary, Query } from './primary.ts';
 
 /*
@@ -12,7 +13,7 @@ import type { Primary, Query } from './primary.ts';
 const findAccount = async (query: Query, user: string): Promise<Account | undefined> =>
   (await accountsOf(query, user)).find(({ host }) => host === '%');
 
-async function requireAccount(query: Query, user: string): Promise<Account> {
+export async function requireAccount(query: Query, user: string): Promise<Account> {
   const account = await findAccount(query, user);
   if (account !== undefined) return account;
   throw new Problem(
@@ -21,8 +22,10 @@ async function requireAccount(query: Query, user: string): Promise<Account> {
   );
 }
 
-const isCurrent = ({ user, password }: Credentials, account: Account | undefined): boolean =>
-  account?.mark === fingerprintOf(user, password);
+const isCurrent = async (
+  { user, password }: Credentials,
+  account: Account | undefined,
+): Promise<boolean> => account?.mark === (await fingerprintOf(user, password));
 
 /**
  * Returns the stored credentials of a database. Also stores them again, to update the connection
@@ -35,7 +38,7 @@ export async function currentCredentials(
   database: string,
 ): Promise<Credentials> {
   const stored = await read(database);
-  if (stored !== undefined && isCurrent(stored, await findAccount(query, stored.user))) {
+  if (stored !== undefined && (await isCurrent(stored, await findAccount(query, stored.user)))) {
     await store(stored);
     return stored;
   }
@@ -58,7 +61,7 @@ export async function credentialsOfUser(
 ): Promise<Credentials> {
   const account = await requireAccount(query, user);
   const stored = account.storedWith === null ? undefined : await read(account.storedWith);
-  if (stored?.user === user && isCurrent(stored, account)) {
+  if (stored?.user === user && (await isCurrent(stored, account))) {
     await store(stored);
     return stored;
   }
@@ -92,7 +95,7 @@ export async function rotatePassword(
   const account = await requireAccount(query, user);
   const { mark, hasOldPassword, storedWith, databases, role, access } = account;
   const stored = storedWith === null ? undefined : await read(storedWith);
-  const fingerprint = fingerprintOf(user, password);
+  const fingerprint = await fingerprintOf(user, password);
   if (mark !== fingerprint) {
     checkRotation(user, account, replaceNew);
     // If the account already has a secondary (old) password, omit RETAIN. MySQL then keeps the
@@ -101,9 +104,9 @@ export async function rotatePassword(
     const alter = `ALTER USER ?@'%' IDENTIFIED BY ? ${retain} ${marked(fingerprint)}`;
     await query(alter, [user, password]);
   }
-  if (role !== null) {
+  if (role !== null || storedWith === accountKey(user)) {
     const key = accountKey(user);
-    const database = stored?.database ?? access[0] ?? '';
+    const database = stored?.database ?? access[0] ?? databases[0] ?? '';
     await store({ key, database, user, password });
     return { key, database };
   }
@@ -143,7 +146,7 @@ export async function discardOldPassword(
   if (!account.hasOldPassword) return;
   const stored = account.storedWith === null ? undefined : await read(account.storedWith);
   if (stored?.user === user) {
-    if (!isCurrent(stored, account)) {
+    if (!(await isCurrent(stored, account))) {
       throw new Problem(
         `Cannot discard the old password of ${user}: the new one was never stored, so clients ` +
           'may have only the old one. Repeat the rotation with --replace-new.',
