@@ -30,6 +30,8 @@ export interface RunningStack {
   readonly sessions: (shard?: number) => Promise<SessionsView>;
   /** @throws Problem with the operator's message if it refuses the command */
   readonly sendToOperator: (command: OperatorCommand) => Promise<OperatorResponse>;
+  /** Lets a paused member start again, without waiting for it. Does nothing if it is not paused. */
+  readonly resumeMember: (member: string) => Promise<void>;
   /**
    * Prints the last lines of a log, or all lines since a Unix time in milliseconds.
    * @returns the exit code

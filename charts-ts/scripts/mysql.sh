@@ -41,6 +41,25 @@ on_term() {
 }
 trap on_term TERM INT
 
+# `holdfast pause MEMBER` creates this file, which keeps mysqld stopped but the pod running.
+pause_file=$volume/paused
+pausing=
+trap 'pausing=yes' USR1
+
+stop_when_paused() {
+  until [ -e "$pause_file" ]; do nap 1; done
+  sh "$settings/mysql-prestop.sh"
+  kill -USR1 $$
+  # If a child exits just as a signal interrupts `wait`, bash misses that exit, and waits forever.
+  while :; do nap 60; done
+}
+
+wait_while_paused() {
+  [ -e "$pause_file" ] || return 0
+  say "paused for maintenance: holdfast resume $POD_NAME starts mysqld"
+  while [ -e "$pause_file" ]; do nap 1; done
+}
+
 # The bytes that mysqld has read from and written to files.
 io_bytes() {
   bytes=0
@@ -54,7 +73,7 @@ io_bytes() {
 # period limits the wait. See common/system/io-progress.ts.
 kill_when_stuck() {
   seconds=0
-  while before=$(io_bytes) && sleep 20 && [ $(($(io_bytes) - before)) -ge 65536 ]; do
+  while before=$(io_bytes) && nap 20 && [ $(($(io_bytes) - before)) -ge 65536 ]; do
     seconds=$((seconds + 20))
     say "mysqld is still writing its data after $seconds s"
   done
@@ -72,11 +91,13 @@ stop_mysqld() {
     say "closing client connections failed, sending SIGKILL: ${said:-no response within 2 s}"
     kill -KILL "$mysqld_pid"
   fi
-  kill_when_stuck &
+  kill_when_stuck 9>&- &
+  stuck_pid=$!
   while kill -0 "$mysqld_pid" 2>/dev/null; do wait "$mysqld_pid"; done
-  wait "$tee_pid"
+  kill -KILL "$stuck_pid" 2>/dev/null
+  wait "$stuck_pid" "$tee_pid" 2>/dev/null
   say "mysqld has stopped"
-  exit 0
+  [ -z "$stopping" ] || exit 0
 }
 
 # Waits; SIGTERM ends it.
@@ -273,6 +294,7 @@ drop_binlog_links() {
 # --- the loop ---
 
 start_mysqld() {
+  pausing=
   touch "$certificate_read"
   tee -a "$run_log" <"$run/output" >&2 &
   tee_pid=$!
@@ -289,6 +311,8 @@ start_mysqld() {
   killer_pid=$!
   signal_exit 9>&- &
   signaler_pid=$!
+  stop_when_paused 9>&- &
+  pauser_pid=$!
 }
 
 # Returns mysqld's exit code. Does not return when the pod is stopped.
@@ -297,13 +321,13 @@ run_mysqld() {
   while :; do
     wait "$mysqld_pid"
     code=$?
-    [ -z "$stopping" ] || stop_mysqld
+    [ -z "$stopping$pausing" ] || stop_mysqld
     # wait also returns after a signal. Once it has returned for mysqld's end, the pid is gone.
     kill -0 "$mysqld_pid" 2>/dev/null || break
   done
   mysqld_pid=
-  kill -KILL "$watcher_pid" "$killer_pid" "$signaler_pid" 2>/dev/null
-  wait "$watcher_pid" "$killer_pid" "$signaler_pid" "$tee_pid" 2>/dev/null
+  kill -KILL "$watcher_pid" "$killer_pid" "$signaler_pid" "$pauser_pid" 2>/dev/null
+  wait "$watcher_pid" "$killer_pid" "$signaler_pid" "$pauser_pid" "$tee_pid" 2>/dev/null
   return "$code"
 }
 
@@ -323,6 +347,7 @@ drop_binlog_links &
 delay=0
 failures=0
 while [ -z "$stopping" ]; do
+  wait_while_paused
   prepare 2>"$run_log"
   code=$?
   output >&2
@@ -330,6 +355,7 @@ while [ -z "$stopping" ]; do
     started=$(date +%s)
     run_mysqld
     code=$?
+    if [ -n "$pausing" ]; then delay=0 failures=0; continue; fi
     lasted=$(($(date +%s) - started))
     say "mysqld exited with code $code after $lasted s"
     # 16 asks for a restart, after CLONE and RESTART.

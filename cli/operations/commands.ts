@@ -111,11 +111,19 @@ function addOperator(program: Command): void {
     .action(does(async () => (await import('./verify.ts')).verify));
   program
     .command('pause')
-    .description('Pause automatic failover and repair, for maintenance')
+    .description('Pause automatic failover and repair, or take one member out')
+    .addArgument(
+      new Argument('[member]', 'instead, drain this member and keep it stopped').choices(
+        podNames('mysql'),
+      ),
+    )
     .action(does(async () => (await import('./operate.ts')).pause));
   program
     .command('resume')
-    .description('Resume automatic failover and repair')
+    .description('Resume automatic failover and repair, or bring a member back')
+    .addArgument(
+      new Argument('[member]', 'instead, start this paused member').choices(podNames('mysql')),
+    )
     .option('--events', 'instead, release the scheduled events that a restore has held')
     .action(does(async () => (await import('./operate.ts')).resume));
   program

@@ -5,13 +5,14 @@ import {
   type OperatorResponse,
   type OperatorCommand,
 } from '../../common/deployment/operator-api.ts';
-import { withShard } from '../../common/errors/hints.ts';
+import { withShard, withTarget } from '../../common/errors/hints.ts';
 import { Problem } from '../../common/errors/problem.ts';
 import { COMPARISON_REFUSAL } from '../../common/mysql/switchover.ts';
 import { EXIT, print, UsageError, type Where } from '../../common/terminal/command.ts';
 import { isConfirmed } from '../../common/terminal/confirm.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
 import { plainProgress } from '../../common/terminal/progress.ts';
+import { requireAllMembers } from '../../platform/maintenance/pause/refusal.ts';
 import { switchoverCommand } from '../../platform/maintenance/switchover.ts';
 import { healthProblems } from '../../platform/status/health.ts';
 import { statusLines } from '../../platform/status/status-lines.ts';
@@ -41,7 +42,7 @@ export async function status(where: Where & { readonly json?: boolean }): Promis
     const shown = where.shard === undefined ? found : own;
     const lines = statusLines(shown, { events: EVENTS_SHOWN, members: 'shown' });
     const which = where.shard === undefined ? '' : `shard ${where.shard}  `;
-    print(which + withShard(lines.join('\n'), where.shard));
+    print(which + withTarget(lines.join('\n'), where));
   }
   return EXIT.ok;
 }
@@ -84,6 +85,14 @@ export async function switchover(
   where: Where & { readonly force?: boolean },
   member?: string,
 ): Promise<number> {
+  if (member !== undefined) {
+    // A switchover must not depend on the status, which needs more than the operator.
+    const { processes = [] } = (await (await stackAt(where)).status().catch(() => undefined)) ?? {};
+    requireAllMembers(
+      `switch over to ${member}`,
+      processes.filter(({ name }) => name === member),
+    );
+  }
   const progress = plainProgress((line) => process.stderr.write(`${line}\n`));
   for (;;) {
     try {
@@ -96,15 +105,25 @@ export async function switchover(
   }
 }
 
-/** `holdfast pause`: suspends automatic failover and repair. */
-export const pause = (where: Where): Promise<number> =>
-  sendToOperator(where, { path: OPERATOR_API.pause, timeoutMs: PAUSE_MS });
+/** `holdfast pause`: suspends automatic failover and repair, or takes a member out. */
+export const pause = async (where: Where, member?: string): Promise<number> =>
+  member === undefined
+    ? sendToOperator(where, { path: OPERATOR_API.pause, timeoutMs: PAUSE_MS })
+    : (await import('./pause-member.ts')).pauseMember(where, member);
 
-/** `holdfast resume`: resumes automatic failover and repair. */
-export const resume = async (where: Where & { readonly events?: boolean }): Promise<number> =>
-  where.events === true
-    ? (await import('../restore/release-events.ts')).releaseEvents(where)
-    : sendToOperator(where, { path: OPERATOR_API.resume, timeoutMs: PAUSE_MS });
+/** `holdfast resume`: resumes automatic failover and repair, a member, or the scheduled events. */
+export async function resume(
+  where: Where & { readonly events?: boolean },
+  member?: string,
+): Promise<number> {
+  if (where.events === true) {
+    if (member !== undefined)
+      throw new UsageError(`--events applies to the whole cluster. Omit it, or omit ${member}.`);
+    return (await import('../restore/release-events.ts')).releaseEvents(where);
+  }
+  if (member !== undefined) return (await import('./pause-member.ts')).resumeMember(where, member);
+  return sendToOperator(where, { path: OPERATOR_API.resume, timeoutMs: PAUSE_MS });
+}
 
 /** `holdfast kill`: kills a MySQL session on a member. */
 export const kill = (where: Where, member: string, session: number): Promise<number> =>

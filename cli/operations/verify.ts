@@ -4,6 +4,7 @@ import { Problem } from '../../common/errors/problem.ts';
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
 import { progressDisplay } from '../../common/terminal/display.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
+import { requireAllMembers } from '../../platform/maintenance/pause/refusal.ts';
 import { stackAt } from './running-stack.ts';
 
 const REQUEST_MS = 60_000;
@@ -19,6 +20,7 @@ export async function verify(where: Where): Promise<number> {
 
 async function follow(where: Where): Promise<Verification> {
   const stack = await stackAt(where);
+  requireAllMembers('compare the members', (await stack.status()).processes);
   const { progress, close } = progressDisplay(process.stderr);
   let since: string | undefined;
   let ranAt = performance.now();

@@ -1,6 +1,7 @@
 import { seriesOf } from '../../common/mysql/series.ts';
 import { describeMigration } from '../../data/migrate/describe.ts';
 import type { OperatorView } from '../../operator/view.ts';
+import { pausedMember, resumeCommand } from '../maintenance/pause/refusal.ts';
 import {
   BACKUP_CUT_OFF,
   processProblem,
@@ -114,6 +115,7 @@ const judgeShards = ({ shards = [] }: StatusView): readonly Finding[] =>
 export const checkProcesses = ({ processes }: StatusView): readonly Finding[] =>
   orOk(
     processes
+      .filter(({ isPaused }) => !isPaused)
       .filter(({ state, health }) => state !== 'running' || health === 'silent')
       .map(({ name, state, restarts }) =>
         error(
@@ -123,7 +125,9 @@ export const checkProcesses = ({ processes }: StatusView): readonly Finding[] =>
         ),
       ),
     'processes',
-    `All ${processes.length} processes run.`,
+    pausedMember(processes)
+      ? 'All processes run, except the paused member.'
+      : `All ${processes.length} processes run.`,
   );
 
 /** The check and the guide for a problem of each kind of process. The others have self-tests. */
@@ -135,6 +139,10 @@ const GUIDES: Partial<Record<TableRow['kind'], readonly [check: string, guide: s
 /** Reports a member that cannot start, an unhealthy reader, or a failed self-test. */
 function checkProblem(row: TableRow): readonly Finding[] {
   const { name, kind, problem, inService } = row;
+  if (row.isPaused) {
+    const cause = `${name} is paused for maintenance. If another member fails, writes stop.`;
+    return [warning('mysql', cause, `Bring it back with ${resumeCommand(name)}`)];
+  }
   if (problem === undefined && inService !== false) return [];
   const cause = sentence(processProblem(row) ?? name);
   const [check, guide] = GUIDES[kind] ?? ['self-test', 'troubleshooting.md'];

@@ -16,11 +16,13 @@ import { print } from '../../common/terminal/command.ts';
 import { migrationMetrics } from '../../data/migrate/process/metrics.ts';
 import { FollowerSupervisor } from '../../data/migrate/process/supervisor.ts';
 import { OPERATIONS } from '../maintenance/operations.ts';
+import { ROLLOUT_RELEASE } from '../maintenance/pause/next.ts';
 import { Reconciler } from '../maintenance/reconciler.ts';
 import { startFollower } from './installation/follower.ts';
 import { IMAGE_GUARD, imageGuard } from './installation/image-guard.ts';
 import { kubernetesInstallation } from './installation/index.ts';
 import { Leadership } from './installation/lease.ts';
+import { rolloutRelease } from './installation/pause.ts';
 import { keepDatabases, keepShards, pendingWithoutLease } from './installation/secret-loops.ts';
 import { loginStore, recordStore } from './installation/stores.ts';
 import { RESYNC_MS, Watches } from './installation/watches.ts';
@@ -59,7 +61,11 @@ function lead(term: Kube, signal: AbortSignal): void {
   void keepShards(installation.shards, loop());
   pending = keepDatabases(kube, installation, loop());
   void follower.run({ start: startFollower, log: print, ...loop() });
-  const operations = { [IMAGE_GUARD]: imageGuard(kube), ...OPERATIONS };
+  const operations = {
+    [IMAGE_GUARD]: imageGuard(kube),
+    [ROLLOUT_RELEASE]: rolloutRelease(kube),
+    ...OPERATIONS,
+  };
   void new Reconciler({
     installation,
     store: recordStore(kube),

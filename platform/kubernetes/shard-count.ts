@@ -45,8 +45,8 @@ async function shardProgress(
   return { joined: joined + 1, pending: data[pendingKey(count)] ?? '' };
 }
 
-const healthOf = (status: StatusView | Error): ReturnType<typeof shardHealth> => {
-  if (!(status instanceof Error)) return shardHealth(status);
+const healthOf = (status: StatusView | Error, shard: number): ReturnType<typeof shardHealth> => {
+  if (!(status instanceof Error)) return shardHealth(status, shard);
   const stopped = shardHealth();
   return status instanceof NotRunningError ? stopped : { ...stopped, problems: [status.message] };
 };
@@ -65,7 +65,7 @@ export async function shardViews(
     pending: error.message,
   }));
   return statuses.map((status, shard) => {
-    const { problems, ...health } = healthOf(status);
+    const { problems, ...health } = healthOf(status, shard);
     // While shards are being added, `pending` says what the operation is waiting for. Add the
     // message to only one shard's problems, so that the user sees it once.
     const own = shard === Math.min(joined, count - 1) && pending !== '' ? [pending] : [];

@@ -9,6 +9,7 @@ import { requestBackup } from '../../data/backup/commands/now.ts';
 import type { Installation, Unit } from '../maintenance/installation.ts';
 import { sendToOperator } from './commands/running.ts';
 import { localDatabases } from './databases/adapter.ts';
+import { pauseMember } from './mysql/pause.ts';
 import { askRedis } from './redis/client.ts';
 import { storedShards } from './shards/paths.ts';
 import { readSecrets, storedSecrets, type Secrets } from './stack/data-directory.ts';
@@ -62,6 +63,7 @@ export function localInstallation(root: Host, shard = 0): Installation {
         ({ name, kind }) => ({ name, kind }),
       ),
     restart: (client) => restart(SHARED.includes(client.kind) ? root : host, client),
+    pauseMember: (member) => pauseMember(host, member),
     backUp: () =>
       requestBackup(
         portsFrom(host.parts().config.basePort).backup,

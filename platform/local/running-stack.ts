@@ -15,6 +15,7 @@ export function localStack(data: string): RunningStack {
     migration: async () => (await requireStatus(data)).migration,
     sessions: async (shard) => (await import('./sessions.ts')).localSessions(data, shard),
     sendToOperator: (order) => sendToOperator(data, order),
+    resumeMember: async (member) => (await import('./mysql/pause.ts')).resumeMember(data, member),
     logs: (name, options) => logs(data, name, options),
     counts: async () => {
       const { processes, shards } = await requireStatus(data);

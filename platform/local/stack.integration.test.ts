@@ -11,6 +11,7 @@ import { TestStack } from '../../testing/harness/test-stack.ts';
 import { portsFrom } from './stack/layout.ts';
 import { type RecordedProcess, readRecord } from './supervisor/record.ts';
 import { importDump } from './testing/import-dump.ts';
+import { assertPaused, pausePrimaryUnderLoad, remedyFor } from './testing/pause-member.ts';
 import { attackFrom } from './testing/service-privileges.ts';
 
 /** The test timeout, long enough for a busy machine with two cores. */
@@ -242,18 +243,38 @@ test('a stack starts, executes CLI commands, and keeps its data', LIMIT, async (
     assert.equal((await cli('reset', '--yes')).code, 1);
   });
 
+  let paused = '';
+  await context.test(
+    'pausing the primary fails no statement, and excludes a second pause',
+    async () => {
+      paused = await pausePrimaryUnderLoad(stack);
+      const other = paused === 'mysql-0' ? 'mysql-1' : 'mysql-0';
+      assert.match((await cli('pause', other)).stderr, remedyFor(paused));
+    },
+  );
+
   await context.test('the API keeps serving when its supervisor is killed', async () => {
     const left = note();
     first.child.kill('SIGKILL');
     await once(first.child, 'exit');
     const two = await post('2 Orphan Lane');
     const next = await startStack();
-    assert.match(next.output(), /^cleaning up: stopped 19 orphaned processes$/m);
+    assert.match(next.output(), /^cleaning up: stopped 18 orphaned processes$/m);
     for (const { pid, born, name } of left)
       assert.notEqual(identify(pid)?.born, born, `${name} of the first start still runs`);
     assert.equal(await addressOf(one), '1 First Street');
     assert.equal(await addressOf(two), '2 Orphan Lane');
   });
+
+  await context.test(
+    'a paused member stays stopped after that restart, until it is resumed',
+    async () => {
+      await assertPaused(stack, paused);
+      assert.match(await stack.output('resume', paused), /is back in service\.$/);
+      note();
+      assert.equal((await stack.processNamed(paused)).role, 'replica');
+    },
+  );
 
   await context.test(
     'holdfast stop stops all processes in order, even if Ctrl-C is pressed meanwhile',

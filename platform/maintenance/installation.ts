@@ -53,6 +53,8 @@ export interface Installation {
    * @param token an idempotency key: a retry with the same token need not restart the client again
    */
   readonly restart: (client: Unit, token: string) => Promise<void>;
+  /** Drains a member, and resolves when its mysqld has stopped. It stays stopped until it is resumed. */
+  readonly pauseMember: (member: string) => Promise<void>;
   /**
    * Takes a full backup and verifies it.
    * @returns a summary
@@ -82,6 +84,7 @@ export interface ObservedProcess extends Unit {
   readonly problem?: string | undefined;
   /** Set while a member's mysqld is starting or shutting down. */
   readonly progress?: MemberProgress;
+  readonly isPaused?: true;
 }
 
 /** The part of the status that operations need. */

@@ -1,6 +1,8 @@
 import { whyNotHealthy, whyNotRunning, whyNotWarm } from './health.ts';
 import type { Observation, Unit } from './installation.ts';
 import { wait, type Wait } from './operation.ts';
+import { whyPaused } from './pause/refusal.ts';
+import type { Outcome } from './record.ts';
 
 export type RestartAction<U extends Unit = Unit> =
   | { readonly kind: 'restart'; readonly unit: U; readonly reason: string }
@@ -16,7 +18,7 @@ export type RestartAction<U extends Unit = Unit> =
 export function nextRestart<U extends Unit>(
   pending: readonly U[],
   { operator, processes }: Observation,
-): RestartAction<U> | Wait | undefined {
+): RestartAction<U> | Wait | Outcome | undefined {
   const [first] = pending;
   if (first === undefined) return undefined;
   const peers = processes.filter(({ kind }) => kind === first.kind);
@@ -25,6 +27,11 @@ export function nextRestart<U extends Unit>(
   // that is already down. Neither restart reduces availability, and the new settings may be what
   // fixes a process that is down.
   const isHarmless = first.kind === 'backup' || (isDown && first.kind !== 'mysql');
+  const paused = isHarmless ? undefined : whyPaused(processes);
+  if (paused !== undefined) {
+    const refusal = `Cannot restart ${first.name}: ${paused}`;
+    return { kind: 'failed', reason: refusal, code: 'OPERATION_REFUSED' };
+  }
   const reason = isHarmless ? undefined : (whyNotHealthy(operator) ?? whyNotRunning(peers));
   if (reason !== undefined) return wait(reason);
   const unit = pending.find(({ kind, name }) => kind === first.kind && name !== operator?.primary);

@@ -1,6 +1,7 @@
 import { describeProgress } from '../../common/health/member-progress.ts';
 import type { SpaceWarning } from '../../data/backup/status.ts';
 import { whyNotHealthy } from '../maintenance/health.ts';
+import { whyPaused } from '../maintenance/pause/refusal.ts';
 import type { TableRow } from './process.ts';
 import { shortages } from './shortages.ts';
 import type { HealthProblem, StatusView } from './view.ts';
@@ -8,6 +9,7 @@ import type { HealthProblem, StatusView } from './view.ts';
 /** Describes a process that does not work fully; undefined if it does. */
 export function processProblem(row: TableRow): string | undefined {
   const { name, state, health, problem, progress, inService } = row;
+  if (row.isPaused) return whyPaused([row]);
   if (problem !== undefined)
     return inService === false
       ? `${name} is withdrawn from service, because it ${problem}`

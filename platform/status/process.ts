@@ -44,6 +44,8 @@ export interface ProcessStatus {
   readonly progress?: MemberProgress;
   /** False while the process is withdrawn from service. Otherwise omitted. */
   readonly inService?: false;
+  /** True for a member that `holdfast pause MEMBER` keeps stopped. Otherwise omitted. */
+  readonly isPaused?: true;
 }
 
 /** A process with its role. */

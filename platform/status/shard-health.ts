@@ -1,9 +1,10 @@
+import { whyPaused } from '../maintenance/pause/refusal.ts';
 import { backupWarningsOf, plannedRestart } from './health.ts';
 import type { ShardView, StatusView } from './view.ts';
 import { volumeWarningsOf } from './warnings.ts';
 
 /** Extracts the health fields of a `ShardView` from a shard's status, on either platform. */
-export function shardHealth(status?: StatusView): Omit<ShardView, 'shard' | 'joined'> {
+export function shardHealth(status?: StatusView, shard = 0): Omit<ShardView, 'shard' | 'joined'> {
   const { operator, backup, processes = [] } = status ?? {};
   const { keylessTables = [] } = operator ?? {};
   const expiries = (operator?.expiries ?? []).filter(({ state }) => state !== 'valid');
@@ -12,7 +13,10 @@ export function shardHealth(status?: StatusView): Omit<ShardView, 'shard' | 'joi
   const updating = status?.updating && plannedRestart(status);
   const problems = [
     status === undefined && 'not running',
-    ...processes.map(({ name, state }) => state !== 'running' && `${name} is ${state}`),
+    ...processes.map(
+      (row) =>
+        whyPaused([row], shard) ?? (row.state !== 'running' && `${row.name} is ${row.state}`),
+    ),
     typeof backup?.problem === 'string' && `backup: ${backup.problem}`,
   ];
   return {

@@ -76,7 +76,7 @@ export function statusNotes(status: StatusView): readonly (readonly Note[])[] {
 /** One line for each failing process, with the cause and the fix, or with a slow member's progress. */
 const problemsOf = (processes: readonly TableRow[]): readonly string[] =>
   processes.flatMap((row) =>
-    (row.problem ?? row.progress) === undefined ? [] : (processProblem(row) ?? []),
+    (row.problem ?? row.progress ?? row.isPaused) === undefined ? [] : (processProblem(row) ?? []),
   );
 
 function addressOf({ url, namespace = '', databaseOnly, gateway }: StatusView): string {

@@ -153,6 +153,42 @@ describe('a Helm release', NEEDS_HELM, () => {
     await release.run(['get', 'pvc', 'data-reader-0']);
   });
 
+  slowTest(
+    'keeps a paused member out, also in a new pod and during a rollout',
+    LIMIT,
+    async (t) => {
+      await release.waitFor('Degraded=False');
+      const member = await release.primary();
+      const other = member === 'mysql-0' ? 'mysql-1' : 'mysql-0';
+      const remedy = new RegExp(`${member} is paused for maintenance.* resume ${member}`);
+      const uidOf = async (name) => (await release.get('pods', name)).metadata.uid;
+      const uids = () => Promise.all(['mysql-0', 'mysql-1', 'mysql-2'].map(uidOf));
+      const failures = await application.writeDuring(t, async () => {
+        assert.match(await release.holdfast('pause', member), /is now the primary[^]*is paused/);
+        await assert.rejects(release.holdfast('pause', other), remedy);
+        await assert.rejects(release.holdfast('passwords', 'change'), remedy);
+
+        await release.run(['delete', 'pod', member], LONG);
+        await release.until('The new pod to stay paused', async () =>
+          (await release.run(['logs', member, '-c', 'mysql'])).includes('paused for maintenance'),
+        );
+        assert.match(await release.holdfast('status'), remedy);
+        const earlier = await uids();
+        await release.run(['rollout', 'restart', 'statefulset/mysql']);
+        await sleep(10_000);
+        assert.deepEqual(await uids(), earlier);
+
+        assert.match(await release.holdfast('resume', member), /is back in service/);
+        await release.until('The rollout', async () =>
+          (await uids()).every((uid) => !earlier.includes(uid)),
+        );
+        await release.rolledOut('statefulset/mysql');
+        await release.waitFor('Degraded=False');
+      });
+      assert.deepEqual(failures, []);
+    },
+  );
+
   slowTest('restores a dropped table with the default settings', LIMIT, () =>
     checkDroppedTable(release),
   );

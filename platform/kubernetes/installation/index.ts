@@ -16,6 +16,7 @@ import { shardsIn } from '../shard-count.ts';
 import { passwordClients } from './clients.ts';
 import { inClusterDatabases } from './databases.ts';
 import { observe, operatorAmong } from './observe.ts';
+import { pauseMember } from './pause.ts';
 import { KubernetesReleases } from './releases.ts';
 import { kubernetesTiers } from './scale.ts';
 import { KubernetesShards } from './shard-rollout.ts';
@@ -52,6 +53,7 @@ export function kubernetesInstallation(
     sql: (statement, timeoutMs) => sql(kube, statement, timeoutMs),
     redis: (kind, commands) => (shard === 0 ? redis(kube, kind, commands) : Promise.resolve()),
     ...passwordClients(first, shard),
+    pauseMember: (member) => pauseMember(kube, member),
     backUp: () => backUp(kube),
     databases: inClusterDatabases(first, shard),
     tiers: kubernetesTiers(first),

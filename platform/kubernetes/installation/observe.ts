@@ -6,7 +6,7 @@ import type { OperatorView } from '../../../operator/view.ts';
 import type { Observation, ObservedProcess } from '../../maintenance/installation.ts';
 import { listPods } from '../access/in-pods.ts';
 import { componentOf, stateOf } from '../objects.ts';
-import { memberStateIn, readMemberState } from '../status/member-state.ts';
+import { heldFor, memberStateIn, readMemberState } from '../status/member-state.ts';
 
 const RESPONSE_MS = 5000;
 
@@ -47,7 +47,8 @@ export function operatorAmong(pods: readonly Pod[]): Promise<OperatorView | null
 async function memberState(kube: Kube, pod: string): Promise<Partial<ObservedProcess>> {
   const where = { pod, container: WORKLOADS.mysql };
   const read = kube.exec(where, readMemberState(), { timeoutMs: RESPONSE_MS });
-  return memberStateIn(await read.catch(() => ''));
+  const output = await read.catch(() => '');
+  return memberStateIn(output, output === '' && (await heldFor(kube)) === pod);
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   type Upgrade,
 } from '../../maintenance/installation.ts';
 import { listPods } from '../access/in-pods.ts';
+import { PAUSED } from '../status/member-state.ts';
 import { rollOut } from './rollout.ts';
 
 /*
@@ -37,6 +38,8 @@ interface Annotations {
    * series. Set while image-guard.ts pauses the rollout of the new image.
    */
   readonly [HELD]: { readonly running: string; readonly refused: string };
+  /** The member for which pause.ts holds all rollouts. */
+  readonly [PAUSED]: string;
 }
 
 export function annotationOf<Key extends keyof Annotations>(
@@ -91,14 +94,17 @@ interface Change {
 }
 
 /**
- * Patches the MySQL StatefulSet's rollout partition, annotations and pod template.
+ * Patches the MySQL StatefulSet's rollout partition, annotations and pod template. While a member
+ * is paused, the partition keeps holding all rollouts.
  * @throws ApiError if the StatefulSet has changed since it was read
  */
 export async function updateMembers(
   kube: Kube,
   read: Members,
-  { partition, annotations, template }: Change,
+  { partition: wanted, annotations, template }: Change,
 ): Promise<void> {
+  const isHeld = typeof { ...read.metadata.annotations, ...annotations }[PAUSED] === 'string';
+  const partition = isHeld ? COUNTS.mysql : wanted;
   const patch = {
     metadata: { resourceVersion: read.metadata.resourceVersion, annotations },
     spec: { updateStrategy: { type: 'RollingUpdate', rollingUpdate: { partition } }, template },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
@@ -14,6 +14,7 @@ test(
     const directory = temporaryDirectory('holdfast-member-state-');
     const own = {
       log: join(directory, 'log'),
+      pause: join(directory, 'paused'),
       problem: join(directory, 'problem'),
       process: `server-${process.pid}`,
     };
@@ -33,8 +34,12 @@ test(
     appendFileSync(own.log, '[System] [MY-013172] [Server] Received SHUTDOWN from user\n');
     assert.equal(read().progress?.phase, 'stopping');
 
+    writeFileSync(own.pause, '');
+    assert.equal(read().isPaused, undefined);
     server.kill();
     await once(server, 'exit');
+    assert.deepEqual(read(), { isPaused: true });
+    rmSync(own.pause);
     writeFileSync(own.problem, 'has damaged data');
     assert.deepEqual(read(), { problem: 'has damaged data' });
   },

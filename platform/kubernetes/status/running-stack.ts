@@ -31,13 +31,14 @@ import {
   primaryIn,
   sendToOperator,
 } from '../access/in-pods.ts';
+import { resumeMember } from '../installation/pause.ts';
 import { loginStore, recordStore } from '../installation/stores.ts';
 import { componentOf, podsOf, stateOf, type Pod } from '../objects.ts';
 import { placementWarnings } from '../placement.ts';
 import { shardViews, shardsIn } from '../shard-count.ts';
 import { kubernetesHistory, storedHistory } from './history.ts';
 import { logs } from './logs.ts';
-import { memberStateIn, oomProblemOf, readMemberState } from './member-state.ts';
+import { heldFor, memberStateIn, oomProblemOf, readMemberState } from './member-state.ts';
 import { EXEC_PROBES, STATUS_TIMEOUT, type Probes } from './probes.ts';
 import { READ_INFO, withRedisInfo } from './redis-status.ts';
 import { updatingMember } from './updating.ts';
@@ -74,6 +75,7 @@ export function kubernetesStack(namespace: string): RunningStack {
     migration: async () => migrationStatus({ kube, probes: EXEC_PROBES }, await podsIn(kube)),
     sessions: async (shard) => (await import('./sessions.ts')).kubernetesSessions(kube, shard),
     sendToOperator: (order) => sendToOperator(kube, order),
+    resumeMember: (member) => resumeMember(kube, member),
     logs: (name, options) => logs(kube, name, options),
     mysql: (options) => mysql(kube, options),
     counts: async () => (await import('../scale.ts')).currentCounts(kube),
@@ -228,6 +230,9 @@ async function status(source: Source, pods: readonly Pod[]): Promise<StatusView>
       observeVirtualIp(kube, pods, { agentTimeoutMs: 5000 }).catch(() => undefined),
     ],
   );
+  const isUnread = [...members.values()].includes('');
+  // An error is ignored, because the user may not read StatefulSets.
+  const held = isUnread ? await heldFor(kube).catch(() => undefined) : undefined;
   const { entries = [] } = (await history) ?? {};
   const ofReaders = await readers;
   const updating = await rollout;
@@ -244,7 +249,7 @@ async function status(source: Source, pods: readonly Pod[]): Promise<StatusView>
         if (info !== undefined) return withRedisInfo(row, info, sentinels.size > 0);
         const body = ofReaders.get(row.name)?.split('\r\n\r\n')[1];
         if (body !== undefined) return { ...row, ...readerFields(JSON.parse(body) as ReaderView) };
-        return { ...row, ...memberStateIn(members.get(row.name) ?? '') };
+        return { ...row, ...memberStateIn(members.get(row.name) ?? '', row.name === held) };
       }),
     ...(updating !== undefined && { updating }),
     warnings: placementWarnings(pods, zones),

@@ -28,5 +28,5 @@ export const shardView = (shard: number, dataDir: string, status?: StackStatus):
   shard,
   dataDir,
   joined: shard === 0 || hasJoined(dataDir),
-  ...shardHealth(status),
+  ...shardHealth(status, shard),
 });

@@ -108,6 +108,7 @@ async function nextOf(
   if (!needsHealthyMysql(first.kind) && isHealthy(status, first.kind)) return first;
   const step = nextRestart(pending, status);
   if (step?.kind === 'restart') return step.unit;
+  if (step?.kind === 'failed') throw new Problem(step.reason, { code: step.code });
   if (step?.kind !== 'switch over') {
     throw new Problem(
       `${first.name} cannot be restarted safely: ${step?.reason}. ` +

@@ -170,6 +170,8 @@ export interface ProcessSpec {
    * restart is immediate, and does not count as a failure.
    */
   readonly restartCodes?: readonly number[];
+  /** The process is not started while this file exists. */
+  readonly pauseFile?: string;
   readonly recovery?: Recovery;
   readonly health?: HealthSpec;
   /**

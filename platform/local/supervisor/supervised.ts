@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemberProgress } from '../../../common/health/member-progress.ts';
 import { ioBytesOf } from '../../../common/system/io-progress.ts';
@@ -45,6 +46,9 @@ interface Outcome extends Omit<Ending, 'respondedMs'> {
 /** A start or a shutdown that takes less time shows no progress, ms. */
 const SLOW_MS = 5000;
 
+/** How often a paused process looks whether its file is gone, ms. */
+const PAUSED_POLL_MS = 250;
+
 const NOT_STARTED: Outcome = { asked: 'nothing', wasKilled: false };
 
 /** A process that is restarted whenever it exits, until it is stopped. */
@@ -91,7 +95,18 @@ export class Supervised {
     return { phase: this.#state === 'stopped' ? 'stopping' : 'starting', ioBytes };
   }
 
+  /** Whether the process is down, and its `pauseFile` keeps it so. */
+  get isPaused(): boolean {
+    const { pauseFile } = this.spec;
+    return this.#run === undefined && pauseFile !== undefined && existsSync(pauseFile);
+  }
+
   start(): void {
+    if (this.isPaused) {
+      if (this.#state !== 'stopped') this.#enter('stopped');
+      this.#pause = setTimeout(() => this.start(), PAUSED_POLL_MS);
+      return;
+    }
     this.#enter('starting');
     this.#over = this.#live();
   }

@@ -145,7 +145,7 @@ export class Supervisor {
 
   get processes(): readonly ProcessStatus[] {
     const leaving = new Set([...this.#leaving].map(({ spec }) => spec.name));
-    return this.#processes.map(({ spec, state, restarts, run, progress }) => ({
+    return this.#processes.map(({ spec, state, restarts, run, progress, isPaused }) => ({
       name: spec.name,
       kind: spec.kind,
       pid: run?.pid ?? null,
@@ -157,6 +157,7 @@ export class Supervisor {
       health: run?.health ?? 'unknown',
       ...this.#selfTests.stateOf(spec),
       ...(progress && { progress }),
+      ...(isPaused && { isPaused }),
       ...(spec.recovery?.problem === undefined ? {} : { problem: spec.recovery.problem }),
     }));
   }

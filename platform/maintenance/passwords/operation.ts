@@ -1,6 +1,7 @@
 import { mayBeUnrecorded } from '../../../common/upgrades/maintenance-record.ts';
 import { fromEachShard } from '../each-shard.ts';
 import type { Operation } from '../operation.ts';
+import { requireAllMembers } from '../pause/refusal.ts';
 import type { Request } from '../record.ts';
 import { act } from './act.ts';
 import { next, type Checkpoint, type Observed, type PasswordAction } from './next.ts';
@@ -11,6 +12,11 @@ export const passwords: Operation<Request, Observed, PasswordAction, Checkpoint>
   async observe({ installation, checkpoint: { shard = 0, completed = [] } }) {
     const own = installation.shard(shard);
     const upgrades = await fromEachShard(installation, ({ releases }) => releases.pending());
+    if (completed.length === 0) {
+      const all = await fromEachShard(installation, ({ observe }) => observe());
+      for (const [index, { processes }] of all.entries())
+        requireAllMembers('change the passwords', processes, index);
+    }
     return {
       shard,
       completed,

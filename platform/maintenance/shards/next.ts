@@ -52,7 +52,7 @@ export function next({ count }: ShardsRequest, observed: Observed): Decision<Sha
   if (step !== undefined) return step;
   if (!isPublished) return { kind: 'publish', reason: `giving the clients ${count} shards` };
   const restart = nextRestart(outdated, health ?? { operator: null, processes: [] });
-  if (restart !== undefined) return restart.kind === 'restart' ? restart : wait(restart.reason);
+  if (restart !== undefined) return restart.kind === 'switch over' ? wait(restart.reason) : restart;
   if (rollout !== undefined) return wait(rollout);
   return { kind: 'join', reason: `announcing ${count} shards` };
 }

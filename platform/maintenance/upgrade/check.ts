@@ -4,6 +4,7 @@ import { compareSeries, seriesOf } from '../../../common/mysql/series.ts';
 import type { Progress } from '../../../common/terminal/progress.ts';
 import { primaryIn, whyNotHealthy, whyNotWithOtherSite } from '../health.ts';
 import type { Observation, Release } from '../installation.ts';
+import { requireAllMembers } from '../pause/refusal.ts';
 import { runs } from './next.ts';
 
 /** The supported upgrade paths, from one MySQL release series to the next. */
@@ -72,6 +73,7 @@ export function whyUnsupported(from: string, to: string): string | undefined {
 async function settledStatus({ observe, progress }: Checking): Promise<Observation> {
   for (const deadline = performance.now() + SETTLE_MS; ; await sleep(POLL_MS)) {
     const status = await observe();
+    requireAllMembers('upgrade MySQL', status.processes);
     const reason = whyNotHealthy(status.operator);
     if (reason === undefined || status.operator?.paused === true || performance.now() > deadline)
       return status;

@@ -13,6 +13,7 @@ import { defaultZoneStatements } from '../../../../common/servers/mysql/time-zon
 import type { Program } from '../../../../common/system/run.ts';
 import { dropOldBinlogs } from '../../mysql/kept-binlogs.ts';
 import { usesLowerCaseNames } from '../../mysql/name-case.ts';
+import { pauseFile } from '../../mysql/pause.ts';
 import { MemberRepair } from '../../mysql/repair.ts';
 import type { Launch, ProcessSpec } from '../../supervisor/spec.ts';
 import { mysqlOf } from '../../upgrade/record.ts';
@@ -101,6 +102,7 @@ export function mysqlSpec(parts: StackDependencies, index: number): ProcessSpec 
     otherLogs: [settings.slowLog.file],
     ...mysqlStop(mysql, settings.adminPort, secrets, config.settings.mysql.shutdownSeconds),
     ready: { port: settings.adminPort },
+    pauseFile: pauseFile(dataDir, name),
     restartCodes: [RESTART_CODE],
     recovery: repairOf(parts, index),
     housekeeping: (signal, pid) =>
