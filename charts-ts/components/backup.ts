@@ -6,7 +6,11 @@ import type {
   V1Volume,
   V1VolumeMount,
 } from '@kubernetes/client-node';
-import { backupMode, builtInMiBInPod } from '../../common/config/sections/backup.ts';
+import {
+  backupMode,
+  builtInMiBInPod,
+  policyVariables,
+} from '../../common/config/sections/backup.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import {
   BACKUP_SECRET,
@@ -145,6 +149,7 @@ const environmentOf = (settings: Settings): V1EnvVar[] => [
     : variable('BACKUP_REPOSITORY', settings.backup.repository),
   variable('BACKUP_UPLOAD_SECONDS', settings.backup.uploadSeconds),
   variable('BACKUP_CLONE_MIB_PER_SECOND', settings.backup.cloneMiBPerSecond),
+  ...Object.entries(policyVariables(settings)).map(([name, value]) => variable(name, value)),
   variable('BACKUP_FOLDER', '/var/lib/backup'),
   secretVariable('MYSQL_SERVICE_PASSWORD', USERS.service),
   secretVariable('MYSQL_REPLICATION_PASSWORD', USERS.replication),

@@ -1,6 +1,7 @@
 import { Type, type Static, type TString } from '@sinclair/typebox';
 import { DEFAULT_NAMESPACE } from '../deployment/kubernetes.ts';
 import { DURABILITIES } from '../mysql/durability.ts';
+import { parseDailyTime } from '../values/daily-time.ts';
 import { parseTime } from '../values/time.ts';
 import {
   choice,
@@ -17,6 +18,7 @@ import { BURST_MIB } from './memory.ts';
 import { normalizeMysqlOption } from './mysql-options.ts';
 import { accounts } from './sections/accounts.ts';
 import { api } from './sections/api.ts';
+import { DEFAULT_RETENTION } from './sections/backup.ts';
 import { cluster, create, imagePullSecrets } from './sections/cluster.ts';
 import { COUNT_SETTINGS } from './sections/counts.ts';
 import { databases } from './sections/databases.ts';
@@ -176,6 +178,12 @@ const edge = section({
   resources: resources('an nginx container', '50m', '128Mi'),
 });
 
+function dailyTime(value: unknown): unknown {
+  const given = String(value).trim();
+  if (given !== '') parseDailyTime(given);
+  return given;
+}
+
 const backup = section({
   enabled: flag(true, { description: 'Takes full backups, and archives the binary log.' }),
   repository: text('', {
@@ -193,6 +201,18 @@ const backup = section({
     variable: 'BACKUP_PASSWORD',
     platform: 'local',
     secret: true,
+  }),
+  schedule: text('', {
+    description:
+      'Time of the daily full backup, such as `"02:30"` in UTC, or `"02:30 Europe/Berlin"`. Empty: 24 hours after the last one.',
+    normalize: dailyTime,
+  }),
+  retentionDays: integer(DEFAULT_RETENTION.days, [1, 366], {
+    description:
+      'Days of point-in-time recovery to keep. A lower value is announced for 24 hours before it deletes backups.',
+  }),
+  retentionWeeks: integer(DEFAULT_RETENTION.weeks, [0, 520], {
+    description: 'Number of weeks, including the present one, whose last full backup is kept.',
   }),
   uploadSeconds: integer(30, [1, 3600], {
     description:

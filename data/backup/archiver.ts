@@ -6,29 +6,33 @@ import type { MemberAddress } from '../../common/mysql/members.ts';
 import { freeBytes } from '../../common/system/directories.ts';
 import type { Program } from '../../common/system/run.ts';
 import { printable } from '../../common/terminal/printable.ts';
+import type { DailyTime } from '../../common/values/daily-time.ts';
 import { Archive } from './binlogs/archive.ts';
 import { Follower } from './binlogs/follow.ts';
 import { type BackupEventCode, type Part, PART_EVENTS } from './events.ts';
 import { Backoff } from './full/backoff.ts';
 import { type CopyOptions, makeCopy } from './full/copy.ts';
+import { isCopyDue } from './full/schedule.ts';
 import type { Access } from './members/members.ts';
 import {
   type Copy,
-  copiesToKeep,
+  type Retention,
   gapsOf,
   needsCopy,
   rangesOf,
+  retentionOf,
   sectionOf,
   timeText,
 } from './repository/catalog.ts';
 import type { Repository } from './repository/repository.ts';
 import { DamagedError } from './repository/restic-errors.ts';
+import { afterCopy, expiryWarning, requestRetention } from './repository/retention-change.ts';
 import { Uploader, type UploaderOptions } from './repository/uploader.ts';
 import { isWorthCopying, workLimits } from './space/limits.ts';
 import { SpaceMonitor } from './space/monitor.ts';
 import { Quota } from './space/quota.ts';
 import { isOutOfSpace, Reclaimer } from './space/reclaimer.ts';
-import type { BackupView, VolumeView } from './status.ts';
+import type { BackupView, BackupWarning, VolumeView } from './status.ts';
 
 /** The interval between polls of the members. */
 const POLL_MS = 1000;
@@ -39,8 +43,6 @@ const LAST_UPLOAD_MS = 8000;
 /** How long a new built-in repository leaves the CPU to an installation that is starting. */
 const FIRST_START_MS = 8000;
 const DAY_MS = 24 * 3600 * 1000;
-/** The interval between full backups. */
-const COPY_EVERY_MS = DAY_MS;
 const CHECKED_IN_DAYS = 7;
 const EVENTS_KEPT = 20;
 const OPEN_GAP =
@@ -59,6 +61,9 @@ export interface ArchiverOptions
   readonly scratch?: string;
   /** Set for the built-in repository: its size limit, or 0 for a tenth of the disk. */
   readonly builtInMiB?: number | undefined;
+  /** The time of the daily full backup; undefined for 24 hours after the last one. */
+  readonly schedule: DailyTime | undefined;
+  readonly retention: Retention;
   /** The delay between the end of one upload and the start of the next. */
   readonly uploadMs: number;
   /** Called to log each event. */
@@ -93,6 +98,8 @@ export class Archiver {
   #isToCheck = false;
   /** When an integrity check first found the repository corrupt (Unix time in ms), or 0. */
   #damagedAt = 0;
+  /** What a shorter retention will delete, and the full backups for which that was computed. */
+  #expiry: { readonly copies: readonly Copy[]; readonly warning: BackupWarning | null } | undefined;
 
   constructor(options: ArchiverOptions) {
     const { members, access, directory, builtInMiB: limitMiB } = options;
@@ -124,6 +131,7 @@ export class Archiver {
     const left = rm(this.#copyDirectory, { recursive: true, force: true });
     this.#cleared = left.catch(() => undefined);
     this.#settle('copy', this.#retries.killedProblem);
+    this.#requestRetention();
     const isNew = this.#quota !== undefined && this.#archive.catalog.copies.length === 0;
     const { signal } = this.#over;
     const due = sleep(isNew ? FIRST_START_MS : 0, undefined, { signal }).catch(() => undefined);
@@ -170,6 +178,7 @@ export class Archiver {
       reachesMysql: this.#follower.reachesMysql,
       volumes: this.#space.volumes,
       origin: this.#uploader.notice ?? null,
+      expiry: this.#expiryWarning,
       problem: [...problems].join(' ') || null,
       events: this.#events,
     };
@@ -213,6 +222,22 @@ export class Archiver {
       -EVENTS_KEPT,
     );
     this.#options.log(code, text);
+  }
+
+  #requestRetention(): void {
+    const { catalog } = this.#archive;
+    const retention = requestRetention(catalog, this.#options.retention, Date.now());
+    this.#archive.note({ retention });
+    const warning = this.#expiryWarning;
+    if (warning !== null && retention.shorter !== retentionOf(catalog).shorter)
+      this.#say('BACKUP_RETENTION_SHORTENED', `${warning.cause} ${warning.remedy}`);
+  }
+
+  get #expiryWarning(): BackupWarning | null {
+    const { catalog } = this.#archive;
+    if (this.#expiry?.copies !== catalog.copies)
+      this.#expiry = { copies: catalog.copies, warning: expiryWarning(catalog) ?? null };
+    return this.#expiry.warning;
   }
 
   #noteFork(previous: string): void {
@@ -293,9 +318,7 @@ export class Archiver {
     if (this.#archive.isRecovering) return;
     if (section === undefined || !this.#follower.isWhole || !this.#retries.isDue) return;
     const isOfSection = last !== undefined && !needsCopy(this.#archive.catalog);
-    // Use the absolute age, because an incorrect clock may have dated the last backup in the
-    // future.
-    const isRecent = isOfSection && Math.abs(Date.now() - last.takenAt) < COPY_EVERY_MS;
+    const isRecent = isOfSection && !isCopyDue(this.#options.schedule, last.takenAt, Date.now());
     // The last backup may be a copy of a replica that has since been found to differ.
     const isFresh =
       isRecent &&
@@ -369,7 +392,9 @@ export class Archiver {
           code: 'BACKUP_FAILED',
         });
       }
-      archive.setCopies(copiesToKeep({ ...catalog, copies: [...catalog.copies, copy] }));
+      const next = afterCopy(catalog, copy);
+      archive.note({ retention: retentionOf(next) });
+      archive.setCopies(next.copies);
       this.#unlisted = copy;
     });
     return copy;

@@ -9,8 +9,10 @@ import {
   secretSetting,
   textSetting,
 } from '../../common/config/environment.ts';
+import { DEFAULT_RETENTION } from '../../common/config/sections/backup.ts';
 import { BUILT_IN_VARIABLE } from '../../common/deployment/kubernetes.ts';
 import { MEMBERS_SETTING } from '../../common/mysql/members.ts';
+import { type DailyTime, parseDailyTime } from '../../common/values/daily-time.ts';
 import { builtInPassword, builtInPaths } from './built-in.ts';
 
 const SETTINGS = {
@@ -44,6 +46,24 @@ const SETTINGS = {
     parse: integer({ min: 0, max: 1_048_576 }),
     fallback: 100,
     meaning: 'rate at which a full backup copies a replica; 0 for no limit',
+  },
+  schedule: {
+    variable: 'BACKUP_SCHEDULE',
+    parse: parseDailyTime as Parse<DailyTime | undefined>,
+    fallback: undefined,
+    meaning: 'time of the daily full backup, such as 02:30 Europe/Berlin',
+  },
+  retentionDays: {
+    variable: 'BACKUP_RETENTION_DAYS',
+    parse: integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
+    fallback: DEFAULT_RETENTION.days as number,
+    meaning: 'days of point-in-time recovery to keep',
+  },
+  retentionWeeks: {
+    variable: 'BACKUP_RETENTION_WEEKS',
+    parse: integer({ min: 0, max: Number.MAX_SAFE_INTEGER }),
+    fallback: DEFAULT_RETENTION.weeks as number,
+    meaning: 'number of weekly full backups to keep',
   },
   settingsFile: textSetting(
     'BACKUP_SETTINGS_FILE',

@@ -18,6 +18,8 @@ export const BACKUP_EVENTS = {
   BACKUP_SPACE_LOW: 'A volume that backups use is nearly full. The text says what uses it.',
   BACKUP_SPACE_RECOVERED: 'That volume has enough free space again.',
   BACKUP_DISCARDED: 'The oldest full backup was deleted early, because the repository is full.',
+  BACKUP_RETENTION_SHORTENED:
+    'A shorter retention was set. The text says what it will delete, and when.',
 } as const;
 
 export type BackupEventCode = keyof typeof BACKUP_EVENTS;

@@ -55,6 +55,8 @@ async function main(config: BackupConfig): Promise<void> {
     builtInMiB: config.builtInMiB,
     settingsFile: config.settingsFile,
     cloneMiBPerSecond: config.cloneMiBPerSecond,
+    schedule: config.schedule,
+    retention: { days: config.retentionDays, weeks: config.retentionWeeks },
     uploadMs: config.uploadSeconds * 1000,
     log: (code, text) => log.info({ code }, text),
   });

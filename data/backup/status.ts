@@ -1,7 +1,7 @@
 import type { BackupEventCode } from './events.ts';
 
-/** What uses the space of a volume that is nearly full, and what to do. */
-export interface SpaceWarning {
+/** A threat to the backups, such as a volume that is nearly full, and what to do. */
+export interface BackupWarning {
   readonly cause: string;
   readonly remedy: string;
 }
@@ -14,7 +14,7 @@ export interface VolumeView {
   readonly sizeBytes: number;
   readonly freeBytes: number;
   /** Null while enough space is free. */
-  readonly warning: SpaceWarning | null;
+  readonly warning: BackupWarning | null;
 }
 
 /** The status of the backup process. Times are in ISO 8601, or null if there is no backup yet. */
@@ -41,6 +41,8 @@ export interface BackupView {
   readonly volumes: readonly VolumeView[];
   /** Says that the installation is a copy, and how to declare a move. The previous release omits it. */
   readonly origin?: string | null;
+  /** What a shorter retention is about to delete. The previous release omits it. */
+  readonly expiry?: BackupWarning | null;
   /** The current failures and their remedies, or null if backups are healthy. */
   readonly problem: string | null;
   readonly events: readonly {

@@ -1,5 +1,5 @@
 import { describeProgress } from '../../common/health/member-progress.ts';
-import type { SpaceWarning } from '../../data/backup/status.ts';
+import type { BackupWarning } from '../../data/backup/status.ts';
 import { whyNotHealthy } from '../maintenance/health.ts';
 import { whyPaused } from '../maintenance/pause/refusal.ts';
 import type { TableRow } from './process.ts';
@@ -35,9 +35,11 @@ export const SAME_SITE_NOTE =
 
 export const BACKUP_CUT_OFF = 'backup cannot reach any MySQL member';
 
-/** The warnings about the volumes that backups use. They do not make an installation unhealthy. */
-export const backupWarningsOf = (backup: StatusView['backup']): readonly SpaceWarning[] =>
-  (backup?.volumes ?? []).flatMap(({ warning }) => warning ?? []);
+/** The warnings about the backups' volumes and retention. They do not make an installation unhealthy. */
+export const backupWarningsOf = (backup: StatusView['backup']): readonly BackupWarning[] =>
+  [...(backup?.volumes ?? []).map(({ warning }) => warning), backup?.expiry].flatMap(
+    (warning) => warning ?? [],
+  );
 
 function backupProblem({ backup }: StatusView): string | undefined {
   if (backup === undefined) return undefined;

@@ -1,7 +1,7 @@
 import type { ExpiryView } from '../../common/expiry/expiry.ts';
 import type { HistoryEntry } from '../../common/history/entry.ts';
 import type { VirtualIpView } from '../../common/servers/keepalived/status.ts';
-import type { BackupView, SpaceWarning } from '../../data/backup/status.ts';
+import type { BackupView, BackupWarning } from '../../data/backup/status.ts';
 import type { MigrationStatus } from '../../data/migrate/state.ts';
 import type { KeylessTable } from '../../operator/decide/inspection.ts';
 import type { EventView, MemberView, OperatorView } from '../../operator/view.ts';
@@ -53,8 +53,8 @@ export interface ShardView {
   readonly expiries?: readonly ExpiryView[];
   /** The shard's members that are low on disk space. Undefined if there are none. */
   readonly volumeWarnings?: readonly { readonly reason: string; readonly remedy: string }[];
-  /** Omitted while the volumes of the shard's backups have enough free space. */
-  readonly backupWarnings?: readonly SpaceWarning[];
+  /** Omitted unless a volume of the shard's backups is nearly full, or their retention shrinks. */
+  readonly backupWarnings?: readonly BackupWarning[];
 }
 
 /** The supervisor's response to `GET /status`. */

@@ -8,7 +8,7 @@ import {
   type Catalog,
   type Copy,
   copiesToKeep,
-  RETENTION,
+  retentionOf,
 } from '../../data/backup/repository/catalog.ts';
 import { Lineage } from '../../data/backup/repository/lineage.ts';
 import { openRepository } from '../../platform/local/backup/repository.ts';
@@ -42,7 +42,7 @@ export async function ageBackups(dataDir: string, signal: AbortSignal): Promise<
   const onDay = (set: string, day: number): string =>
     formatGtidSet(subtract(parseGtidSet(set), parseGtidSet(committed(uuid, day, DAYS))));
 
-  const firstDay = DAYS - RETENTION.days;
+  const firstDay = DAYS - retentionOf(catalog).days;
   const header = headerOf(join(directory, binlogPath(section.files[0].name)));
   const files = Array.from({ length: (DAYS - firstDay) * ARCHIVED_PER_DAY }, (_, n): BinlogFile => {
     const [from = 0, to = 0] = [n, n + 1].map((one) => firstDay + one / ARCHIVED_PER_DAY);
@@ -55,7 +55,10 @@ export async function ageBackups(dataDir: string, signal: AbortSignal): Promise<
     return { name, bytes: header.length, gtids, from: timeOf(from), to: timeOf(to) };
   });
 
-  const days = Array.from({ length: 7 * RETENTION.weeks }, (_, n) => DAYS - 1 - n).toReversed();
+  const days = Array.from(
+    { length: 7 * retentionOf(catalog).weeks },
+    (_, n) => DAYS - 1 - n,
+  ).toReversed();
   const daily = days.map((day): Copy => {
     const [takenAt, executed] = [timeOf(day), onDay(copy.executed, day)];
     return { ...copy, takenAt, provenAt: takenAt + 60_000, executed };

@@ -5,9 +5,11 @@ import {
   gapsOf,
   rangeText,
   rangesOf,
+  retentionOf,
   timeText,
 } from '../repository/catalog.ts';
 import type { Archived, Repository } from '../repository/repository.ts';
+import { expiryWarning } from '../repository/retention-change.ts';
 import { originOf, predecessorsOf, relationsOf } from '../repository/succession.ts';
 
 const ONLY_LATEST =
@@ -20,11 +22,13 @@ const row = (copy: string, size: string, verified: string): string =>
 export function listLines(catalog: Catalog): readonly string[] {
   const { cluster, copies } = catalog;
   if (copies.length === 0) return [`Cluster ${cluster} has no verified full backup yet.`, ''];
+  const expiry = expiryWarning(catalog);
   return [
     `Cluster ${cluster} can be restored to any point in time in these ranges:`,
     ...rangesOf(catalog).map((range) => `  ${rangeText(range)}`),
     ...(copies.at(-1)?.lacksBinlogs ? [ONLY_LATEST] : []),
     ...gapsOf(catalog).map((gap) => `The backups have ${gapText(gap)}.`),
+    ...(expiry === undefined ? [] : [expiry.cause, expiry.remedy]),
     '',
     row('FULL BACKUP', 'SIZE', 'VERIFIED AT'),
     ...copies.map(({ takenAt, bytes, provenAt }) =>
@@ -41,6 +45,7 @@ export const listEntry = ({ catalog }: Archived, all: readonly Archived[]) => ({
   adopted: predecessorsOf(catalog, all).map((one) => one.catalog.cluster),
   ranges: rangesOf(catalog),
   gaps: gapsOf(catalog),
+  retention: retentionOf(catalog),
   copies: catalog.copies,
 });
 

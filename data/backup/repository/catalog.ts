@@ -1,3 +1,4 @@
+import { DEFAULT_RETENTION } from '../../../common/config/sections/backup.ts';
 import {
   type GtidSet,
   contains,
@@ -101,6 +102,20 @@ interface Predecessor {
   readonly snapshot: string;
 }
 
+/** The number of days of point-in-time recovery, and the number of weekly full backups to keep. */
+export interface Retention {
+  readonly days: number;
+  readonly weeks: number;
+}
+
+/** The retention in force. See retention-change.ts. */
+export interface StoredRetention extends Retention {
+  /** Earlier binlogs had already expired when the retention was extended. */
+  readonly binlogsFrom?: number;
+  /** What the settings ask for. It applies at the first full backup after `from`. */
+  readonly shorter?: Retention & { readonly from: number };
+}
+
 /** `archive.json`, which is uploaded together with the binlogs. */
 export interface Catalog {
   readonly format: 1;
@@ -125,6 +140,8 @@ export interface Catalog {
   /** Set while this cluster counts as a copy. */
   readonly origin?: Origin | undefined;
   readonly predecessors: readonly Predecessor[];
+  /** Read it with {@link retentionOf}. */
+  readonly retention?: StoredRetention;
 }
 
 export const parseCatalog = (json: string): Catalog =>
@@ -270,7 +287,10 @@ export function gapsOf(catalog: Catalog): readonly Gap[] {
   const ranges = rangesOf(catalog);
   const { copies, sections } = catalog;
   const isOpen = !copies.some((copy) => sectionOf(catalog, copy) === sections.at(-1));
-  const retainedFrom = dailyOf(copies)[0]?.takenAt ?? 0;
+  const retainedFrom = Math.max(
+    dailyOf(catalog)[0]?.takenAt ?? 0,
+    retentionOf(catalog).binlogsFrom ?? 0,
+  );
   return ranges.flatMap(({ to }, index) => {
     const next = ranges[index + 1];
     const isGap = next === undefined ? isOpen : to >= retainedFrom;
@@ -325,8 +345,8 @@ export const plansFor = (catalog: Catalog, target: Target): readonly Plan[] =>
     .map((copy) => planFrom(catalog, copy, target))
     .filter((plan) => plan !== undefined);
 
-/** The number of days of point-in-time recovery, and the number of weekly full backups to keep. */
-export const RETENTION = { days: 7, weeks: 4 } as const;
+export const retentionOf = ({ retention }: Catalog): StoredRetention =>
+  retention ?? DEFAULT_RETENTION;
 
 const DAY_MS = 24 * 3600 * 1000;
 
@@ -336,19 +356,21 @@ const dayOf = ({ takenAt }: Dated): number => Math.floor(takenAt / DAY_MS);
 const weekOf = (copy: Dated): number => Math.floor(dayOf(copy) / 7);
 
 /** Whether all the days and weeks that the retention covers are later than those of a time. */
-export function isBeyondRetention(takenAt: number, { copies }: Catalog): boolean {
+export function isBeyondRetention(takenAt: number, catalog: Catalog): boolean {
+  const { days, weeks } = retentionOf(catalog);
   const later = (period: typeof dayOf): number =>
-    new Set(copies.map(period).filter((one) => one > period({ takenAt }))).size;
-  return later(dayOf) > RETENTION.days && later(weekOf) >= RETENTION.weeks;
+    new Set(catalog.copies.map(period).filter((one) => one > period({ takenAt }))).size;
+  return later(dayOf) > days && later(weekOf) >= weeks;
 }
 
 /**
- * Returns the full backups of the last day and the `RETENTION.days` days before it, not counting days
+ * Returns the full backups of the last day and the retained days before it, not counting days
  * without a backup.
  * Binlogs are retained from the oldest returned backup onward.
  */
-export function dailyOf(copies: readonly Copy[]): readonly Copy[] {
-  const first = [...new Set(copies.map(dayOf))].slice(-RETENTION.days - 1)[0] ?? 0;
+export function dailyOf(catalog: Catalog): readonly Copy[] {
+  const { copies } = catalog;
+  const first = [...new Set(copies.map(dayOf))].slice(-retentionOf(catalog).days - 1)[0] ?? 0;
   return copies.filter((copy) => dayOf(copy) >= first);
 }
 
@@ -359,8 +381,8 @@ export function dailyOf(copies: readonly Copy[]): readonly Copy[] {
  */
 export function copiesToKeep(catalog: Catalog): readonly Copy[] {
   const { copies } = catalog;
-  const daily = dailyOf(copies);
-  const weeks = [...new Set(copies.map(weekOf))].slice(-RETENTION.weeks);
+  const daily = dailyOf(catalog);
+  const weeks = [...new Set(copies.map(weekOf))].toReversed().slice(0, retentionOf(catalog).weeks);
   return copies.filter((copy, index) => {
     const later = copies.slice(index + 1);
     const isLastOf = (period: typeof dayOf): boolean =>

@@ -18,7 +18,8 @@ import {
 
 /** Returns a catalog with these full backups, and without the binlogs that no daily backup needs. */
 export function withCopies(catalog: Catalog, copies: readonly Copy[]): Catalog {
-  const [first] = dailyOf(copies);
+  const daily = dailyOf({ ...catalog, copies });
+  const [first] = daily;
   // A binlog expires once the oldest daily backup contains all of the binlog's transactions.
   // Transactions that a failover discarded will never be in a new backup, so count them as
   // contained.
@@ -28,7 +29,7 @@ export function withCopies(catalog: Catalog, copies: readonly Copy[]): Catalog {
   const isLast = (section: Section): boolean => section === catalog.sections.at(-1);
   // Keep each daily backup's section (a gapless run of binlogs), even if the section has no
   // files. The section records the latest time to which the backup can be restored.
-  const used = new Set(dailyOf(copies).map((copy) => sectionOf(catalog, copy)));
+  const used = new Set(daily.map((copy) => sectionOf(catalog, copy)));
   const sections = catalog.sections.flatMap((section): readonly Section[] => {
     // Never expire the newest binlog, because the stream may still append to it.
     const old = isLast(section) ? section.files.slice(0, -1) : section.files;

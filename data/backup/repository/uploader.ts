@@ -381,11 +381,19 @@ function lastUploaded({ archive, repository, directory }: UploaderOptions): Cata
 }
 
 /** Leaves out the GTID sets of files and backups, which can add up to many megabytes. */
-const revisionOf = ({ sections, copies, undone, installation, predecessors }: Catalog): string =>
+const revisionOf = ({
+  sections,
+  copies,
+  undone,
+  installation,
+  predecessors,
+  retention,
+}: Catalog): string =>
   JSON.stringify([
     sections.map(({ files }) => files.map(({ name, bytes, to }) => [name, bytes, to])),
     copies.map(({ snapshot }) => snapshot),
     undone,
     installation.at(-1)?.at,
     predecessors,
+    retention,
   ]);

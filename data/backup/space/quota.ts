@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Problem } from '../../../common/errors/problem.ts';
 import type { Archive } from '../binlogs/archive.ts';
 import { filesOf } from '../repository/catalog.ts';
-import type { SpaceWarning } from '../status.ts';
+import type { BackupWarning } from '../status.ts';
 import type { Volume } from './limits.ts';
 import { repositoryBytes, volumeOf } from './measure.ts';
 import { mega } from './warnings.ts';
@@ -66,7 +66,7 @@ export class Quota {
   }
 
   /** Describes the last measurement. */
-  get warning(): SpaceWarning {
+  get warning(): BackupWarning {
     const { sizeBytes = 0, limitBytes = 0 } = this.#last ?? {};
     const takes = `The built-in repository takes ${mega(this.#used.bytes)}`;
     return sizeBytes < limitBytes

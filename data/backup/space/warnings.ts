@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import type { SpaceWarning } from '../status.ts';
+import type { BackupWarning } from '../status.ts';
 import type { Volume } from './limits.ts';
 import { bytesIn, repositoryBytes } from './measure.ts';
 import { RESERVE } from './reserve.ts';
@@ -23,7 +23,7 @@ export async function workWarning(
   { directory, location }: { readonly directory: string; readonly location: string },
   volume: Volume,
   uploadsFail: boolean,
-): Promise<SpaceWarning> {
+): Promise<BackupWarning> {
   const isInside = dirname(location) === directory;
   const cause = causeOf(`the backup directory ${directory}`, volume, {
     'binary logs': await bytesIn(join(directory, 'archive')),
@@ -47,7 +47,7 @@ export async function workWarning(
 export const repositoryWarning = async (
   location: string,
   volume: Volume,
-): Promise<SpaceWarning> => ({
+): Promise<BackupWarning> => ({
   cause: causeOf(`the backup repository ${location}`, volume, {
     backups: await repositoryBytes(location),
     reserve: await bytesIn(join(location, RESERVE)),

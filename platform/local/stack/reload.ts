@@ -4,6 +4,7 @@ import { fieldAt } from '../../../common/config/fields.ts';
 import { backupMode } from '../../../common/config/sections/backup.ts';
 import { validateOptions } from '../../../common/servers/mysql/options.ts';
 import { movingNotes, usesBuiltIn } from '../backup/last-repository.ts';
+import { retentionNotes } from '../backup/retention-notice.ts';
 import { prepareEdge } from '../edge.ts';
 import { checkOwnCertificate, prepareGatewayTls } from '../gateway/tls.ts';
 import { checkNameCase } from '../mysql/name-case.ts';
@@ -36,7 +37,7 @@ export type ReloadReport =
 
 /**
  * Returns the password of the configured backup repository. If there is none yet, generates and stores one.
- * @param warn prints one line of the notices on a new password or a changed repository. They are
+ * @param warn prints one line of the notices on a new password, repository or retention. They are
  * split into short lines, because the terminal truncates long ones.
  * @returns undefined if no configured repository is in use
  */
@@ -46,6 +47,7 @@ export function prepareBackups(
   warn: (line: string) => void,
 ): string | undefined {
   if (config.shard === undefined) for (const line of movingNotes(dataDir, config)) warn(line);
+  for (const line of retentionNotes(dataDir, config)) warn(line);
   if (backupMode(config.settings) !== 'configured') return undefined;
   const { secrets: path } = pathsIn(dataDir);
   const { password, isNew } = backupPassword(path, config.backupPassword);

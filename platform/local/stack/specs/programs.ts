@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { policyVariables } from '../../../../common/config/sections/backup.ts';
 import { gatewayPort } from '../../../../common/config/sections/gateway.ts';
 import { shardBasePort } from '../../../../common/config/sections/shards.ts';
 import {
@@ -204,6 +205,7 @@ export function backupSpec(parts: StackDependencies): ProcessSpec {
     BACKUP_PASSWORD: backupPassword,
     BACKUP_UPLOAD_SECONDS: String(config.settings.backup.uploadSeconds),
     BACKUP_CLONE_MIB_PER_SECOND: String(config.settings.backup.cloneMiBPerSecond),
+    ...policyVariables(config.settings),
     BACKUP_SETTINGS_FILE: settingsFileIn(dataDir),
     BACKUP_FOLDER: backup,
     ...(parts.upgrade && { [MYSQL_PROGRAMS]: JSON.stringify(mysqlOf(parts)) }),
