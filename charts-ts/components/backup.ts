@@ -213,7 +213,7 @@ export function restoring(
   ofFirstShard: Settings['restore'] | undefined,
 ): { readonly initContainers: V1Container[]; readonly volumes: V1Volume[] } {
   const {
-    restore: { repository, until, cluster, events },
+    restore: { repository, until, cluster, events, staging },
     mysql,
   } = settings;
   if (repository === '') return { initContainers: [], volumes: [] };
@@ -229,6 +229,7 @@ export function restoring(
       variable('BACKUP_REPOSITORY', repository),
       variable('RESTORE_UNTIL', until),
       variable('RESTORE_EVENTS', events),
+      ...(staging ? [variable('RESTORE_STAGING', 'true')] : []),
       variable('RESTORE_CLUSTER', cluster.split(',')[0] ?? ''),
       ...(ofFirstShard === undefined
         ? []

@@ -16,7 +16,7 @@ const KUBERNETES_ONLY = ['--namespace', '--url'];
 const DRILL_RUN = ['--runs', '--slack', '--out', '--json', '--url', '--namespace', '--data'];
 
 const inPlaceRules = (): readonly Rule[] => [
-  [true, ['--of', '--events'], 'on a restore into the running cluster'],
+  [true, ['--of', '--events', '--staging'], 'on a restore into the running cluster'],
 ];
 
 const COMMAND_RULES: Readonly<Record<string, (invocation: Invocation) => readonly Rule[]>> = {

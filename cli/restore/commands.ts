@@ -1,6 +1,9 @@
 import { type Command, Option } from 'commander';
 import { dataPath, does, time } from '../options/arguments.ts';
 
+const timeOrNow = (text: string): number | 'now' =>
+  text.trim().toLowerCase() === 'now' ? 'now' : time(text);
+
 /** `holdfast restore` and its subcommands, which inherit the options for the recovery point. */
 export function addRestoreCommands(program: Command, defaultData: string): void {
   const restore = program
@@ -9,8 +12,8 @@ export function addRestoreCommands(program: Command, defaultData: string): void 
     .description('Recover everything (into a new --data), a table or a database')
     .option(
       '--at <time>',
-      'restore the transactions committed up to this time (default: all)',
-      time,
+      'restore the transactions committed up to this time, or now for all (the default)',
+      timeOrNow,
     )
     .option(
       '--before <transaction>',
@@ -31,9 +34,10 @@ export function addRestoreCommands(program: Command, defaultData: string): void 
     .addOption(
       new Option(
         '--events <mode>',
-        'hold scheduled events until holdfast resume --events, or run them (default: hold with --at or --before)',
+        'hold scheduled events until holdfast resume --events, or run them (default: hold with --at TIME, --before or --staging)',
       ).choices(['hold', 'run']),
     )
+    .option('--staging', 'make a copy with new passwords, held events and its own backups')
     .action(does(async () => (await import('../../platform/local/backup/restore.ts')).restore));
   restore
     .command('table')

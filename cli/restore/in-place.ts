@@ -25,7 +25,7 @@ import { type Name, nameText, parseName } from './names.ts';
  */
 
 interface Options extends Where {
-  readonly at?: number;
+  readonly at?: number | 'now';
   readonly before?: string;
   readonly cluster?: string;
   readonly as?: string;
@@ -50,7 +50,7 @@ export const restoreDatabase = (options: Options, name: string): Promise<number>
 async function restore(given: Options, from: Name, to: Name): Promise<number> {
   if (given.at === undefined && given.before === undefined)
     throw new UsageError(
-      'Choose the recovery point with --at TIME or --before GTID. npx holdfast backup changes lists both.',
+      'Choose the recovery point with --at TIME, --at now or --before GTID. npx holdfast backup changes lists times and GTIDs.',
     );
   targetOf(given);
   // Continue if standard output is closed, as an import does.

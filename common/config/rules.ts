@@ -68,6 +68,11 @@ function* onKubernetes(settings: Settings): Generator<Violation> {
       'redis.maxMemoryMiB',
       `${redis.maxMemoryMiB} does not fit into redis.resources.memory (${redis.resources.memory}): set that to at least ${redis.maxMemoryMiB + REDIS_MIB}Mi`,
     ];
+  if (settings.restore.staging && settings.backup.repository !== '')
+    yield [
+      'backup.repository',
+      "a staging copy (restore.staging) must not write to the original's backups: remove this setting, and it uses its built-in repository",
+    ];
   for (const name of ['backup', 'restore'] as const) {
     if (!REMOTE_REPOSITORY.test(settings[name].repository))
       yield [

@@ -63,6 +63,7 @@ const GTID = /^[\da-f-]{36}(?::[a-z_]\w{0,31})?:\d+$/i;
 
 function restorePoint(value: unknown): unknown {
   if (typeof value !== 'string' || value === '') return value;
+  if (value.trim().toLowerCase() === 'now') return '';
   if (GTID.test(value.trim())) return value.trim().toLowerCase();
   // Require a date and a time zone, so that manifests do not depend on when or where they are
   // generated.
@@ -363,7 +364,7 @@ export const SCHEMA = section({
       }),
       until: text('', {
         description:
-          'For point-in-time recovery: a time with its zone, or the GTID before which to stop. Empty: the latest state.',
+          'For point-in-time recovery: a time with its zone, or the GTID before which to stop. Empty or `now`: the latest state.',
         normalize: restorePoint,
       }),
       cluster: text('', {
@@ -372,7 +373,11 @@ export const SCHEMA = section({
       }),
       events: choice('auto', ['auto', 'hold', 'run'], {
         description:
-          'Whether scheduled events wait for `holdfast resume --events`. `auto`: they do if `restore.until` is set.',
+          'Whether scheduled events wait for `holdfast resume --events`. `auto`: they do with `restore.until` or `restore.staging`.',
+      }),
+      staging: flag(false, {
+        description:
+          "Makes the installation a [staging copy](../guides/backup.md#copy-production-to-staging): none of the original's passwords work, events are held, and `backup.repository` is refused.",
       }),
       serviceAccount: objectName(
         'ServiceAccount',

@@ -5,6 +5,7 @@ import { assignUserIds, ONE_PROJECT, whyNoAssignedIds } from '../../charts-ts/te
 import { makeAuthority } from '../../common/security/certificate.ts';
 import { kubernetesStack } from '../../platform/kubernetes/status/running-stack.ts';
 import { IMAGE, Installation, MYSQL_ONLY } from '../../testing/kubernetes/fixtures/installation.ts';
+import { asRoot } from '../../testing/kubernetes/fixtures/tls.ts';
 import { backupSecret, startS3Pod } from './testing/s3-pod.ts';
 
 /* Backup and restore with a private CA, a ServiceAccount and arbitrary user IDs. */
@@ -14,6 +15,7 @@ const AUTHORITY = await makeAuthority();
 const ACCOUNT = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'cloud' } };
 const COUNT = 'SELECT COUNT(*), MAX(id) FROM ledger';
 const OPTIONS = `SELECT @@global.sql_mode, @@global.time_zone, @@global.collation_server`;
+const SHOP_HASH = "SELECT HEX(authentication_string) FROM mysql.user WHERE User = 'shop'";
 const STEP = { timeoutMs: 120_000 };
 const fixedIds = whyNoAssignedIds();
 
@@ -66,6 +68,8 @@ test('a backup restores a dropped table into a new installation, which runs inde
   const from = new Date().toISOString();
   await old.query('CREATE TABLE ledger (id INT PRIMARY KEY)');
   await old.query('CREATE EVENT daily ON SCHEDULE EVERY 1 DAY DO DO 1');
+  await old.holdfast('database', 'create', 'shop');
+  const hash = await asRoot(old, await old.primary(), SHOP_HASH);
   await write(old, 1, 2, 3);
   await old.run(['delete', 'pod', await old.primary()], STEP);
   await write(old, 4, 5, 6);
@@ -75,9 +79,16 @@ test('a backup restores a dropped table into a new installation, which runs inde
   const found = await old.holdfast('backup', 'changes', '--from', from);
   const [, mistake] = /(\S+:\d+) {2}DROP TABLE/.exec(found) ?? assert.fail(found);
 
-  const source = [`restore.repository=${repository}`, `restore.until=${mistake}`];
+  const source = [
+    `restore.repository=${repository}`,
+    `restore.until=${mistake}`,
+    'restore.staging=true',
+  ];
   const restored = await install(t, 'restore', ...source);
   assert.equal(await restored.query(COUNT), '6\t6\n');
+
+  assert.notEqual(await asRoot(restored, await restored.primary(), SHOP_HASH), hash);
+  assert.match(await restored.holdfast('database', 'create', 'shop'), /^mysql:\/\/shop:/m);
 
   const log = await restored.run(['logs', 'mysql-0', '-c', 'restore'], STEP);
   assert.match(log, /^ {2}sql_mode = "NO_ZERO_DATE"[^]*events are held/m);

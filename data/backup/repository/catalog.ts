@@ -190,11 +190,13 @@ export function targetOf({
   at,
   before,
 }: {
-  readonly at?: number;
+  readonly at?: number | 'now';
   readonly before?: string;
 }): Target {
   if (at !== undefined && before !== undefined)
     throw new UsageError('Specify either --at or --before, not both.');
+  // The backups always end a little before the present, so no restore could reach that time.
+  if (at === 'now') return 'newest';
   if (at !== undefined) return { at };
   return before === undefined ? 'newest' : stateBefore(before);
 }

@@ -27,10 +27,11 @@ import { errorText, print, UsageError } from '../../../common/terminal/command.t
 import { parseTime } from '../../../common/values/time.ts';
 import { type Target, stateBefore } from '../repository/catalog.ts';
 import { Repository } from '../repository/repository.ts';
-import { HELD_EVENTS_NOTE } from './held-events.ts';
+import { heldEventsNote } from './held-events.ts';
 import { readChanged } from './installation-settings.ts';
 import { announcement, carryOut, findRestore, hasBackupBefore, type Restored } from './restore.ts';
 import { settingsReport } from './settings-report.ts';
+import { STAGING_NOTE } from './staging.ts';
 
 const SETTINGS = {
   name: textSetting('NAME', 'name of this MySQL member'),
@@ -53,6 +54,7 @@ const SETTINGS = {
     meaning: 'ID of the cluster to restore, if the repository contains several',
   },
   events: textSetting('RESTORE_EVENTS', 'hold or run; empty to decide by the recovery target', ''),
+  staging: textSetting('RESTORE_STAGING', 'true for a staging copy', ''),
   settingsFile: textSetting(
     'BACKUP_SETTINGS_FILE',
     "JSON file with this installation's settings",
@@ -148,17 +150,18 @@ async function restore(config: Config): Promise<void> {
   };
   const { signal } = new AbortController();
   const passwords = readPasswords(config.passwords);
-  const notes: string[] = [];
+  const isStaging = config.staging !== '';
+  const notes = isStaging ? [STAGING_NOTE] : [];
   const onRestored = ({ holdsEvents, ...restored }: Restored): void => {
     const present = readChanged(config.settingsFile);
     if (present !== undefined) notes.push(...settingsReport(restored, present, 'kubernetes'));
     if (holdsEvents)
-      notes.push(HELD_EVENTS_NOTE.replace('holdfast', 'holdfast --target kubernetes'));
+      notes.push(heldEventsNote(isStaging).replace('holdfast', 'holdfast --target kubernetes'));
   };
   const events = (['hold', 'run'] as const).find((mode) => mode === config.events);
   const member = { name, directory };
   const place = { member, passwords, mysqld, events, firstShard, onRestored, report, signal };
-  print(await carryOut(planned, place));
+  print(await carryOut(planned, { ...place, isStaging }));
   for (const line of notes) print(line);
   if (hasLowerCaseNames(directory.data)) print(LOWER_CASE_NOTE);
   renameSync(directory.data, memberDirectory(volume).data);

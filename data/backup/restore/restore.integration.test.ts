@@ -141,7 +141,7 @@ test(
     for (const address of early) assert.ok(there.has(address), `${address} is lost`);
     for (const address of late) assert.ok(!there.has(address), `${address} follows the target`);
 
-    await restore(newest);
+    await restore(newest, '--at', 'now');
     const restored = await queryRestored(newest, sql, t.signal);
     const last = new Set(restored.map(({ address }) => String(address)));
     assert.deepEqual(taggedIn(last), ['tagged 4']);

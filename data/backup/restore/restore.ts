@@ -43,6 +43,7 @@ import { settingsAt } from './installation-settings.ts';
 import { type CutBinlogs, cutBinlogs, replay } from './replay.ts';
 import { pauseRestoredMigration } from './restored-migration.ts';
 import { keepOptions, type RestoredOptions } from './restored-options.ts';
+import { revokePasswords } from './staging.ts';
 
 /*
  * Plans and performs a restore. It is called from platform/local/backup/restore.ts locally, and
@@ -197,12 +198,14 @@ export interface Place {
   readonly passwords: Passwords;
   /** Default: as much as helps, if the memory is free. */
   readonly bufferPoolMiB?: number;
-  /** Default: `hold` after a point-in-time recovery. */
+  /** Whether no password of the original may work. */
+  readonly isStaging?: boolean;
+  /** Default: `hold` after a point-in-time recovery, and on a staging copy. */
   readonly events?: EventsMode | undefined;
   /** For a further shard, the catalog of shard 0. Only that one records the settings. */
   readonly firstShard?: Catalog | undefined;
   readonly onRestored?: (restored: Restored) => void;
-  /** Reads the restored data, before its temporary server stops. */
+  /** Uses the restored data, before its temporary server stops. */
   readonly inspect?: (server: PrivateMysqld) => Promise<void>;
   readonly report: (text: string) => void;
   readonly signal: AbortSignal;
@@ -271,7 +274,10 @@ async function restoreFiles(planned: PlannedRestore, place: Place): Promise<CutB
     await replay({ server, directory, binlogs, catalog, undone, signal, report });
     await introduce(server, planned, place);
     await pauseRestoredMigration(server.query);
-    const holdsEvents = await holdEvents(server, planned.target, place.events);
+    if (place.isStaging === true) await revokePasswords(server);
+    const isContinuation = planned.target === 'newest' && place.isStaging !== true;
+    const events = place.events ?? (isContinuation ? undefined : 'hold');
+    const holdsEvents = await holdEvents(server, events);
     const recorded = settingsAt(place.firstShard ?? catalog, timeOf(planned.target, binlogs));
     const options = await keepOptions(server, recorded);
     await place.inspect?.(server);

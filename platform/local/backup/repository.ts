@@ -12,6 +12,7 @@ import { loadLocalConfig, type LocalConfig, localConfig } from '../stack/config.
 import { isDataDirectory } from '../stack/data-directory.ts';
 import { pathsIn } from '../stack/layout.ts';
 import { lastConfigured, usesBuiltIn } from './last-repository.ts';
+import { isStaging } from './staging.ts';
 
 const textOf = (path: string): string | undefined =>
   existsSync(path) ? readFileSync(path, 'utf8') : undefined;
@@ -39,6 +40,7 @@ const rootOf = (dataDir: string, shard: number): string =>
  * selects it also after the stack has changed to another one.
  */
 function isBuiltIn(root: string, { backupRepository }: LocalConfig): boolean {
+  if (isStaging(root)) return true;
   if (backupRepository !== undefined) return false;
   if (usesBuiltIn(root)) return true;
   const isSelected = process.env['BACKUP_REPOSITORY'] === '' || lastConfigured(root) === undefined;
@@ -52,6 +54,7 @@ function isBuiltIn(root: string, { backupRepository }: LocalConfig): boolean {
  */
 export function refuseOtherRepository(dataDir: string): void {
   const root = rootOf(dataDir, shardIn(dataDir));
+  if (isStaging(root)) return;
   if (!usesBuiltIn(root) || loadLocalConfig().backupRepository === undefined) return;
   throw new UsageError(
     `${root} backs up to its built-in repository, but backup.repository names another one. ` +

@@ -5,12 +5,13 @@ import { CACHE_DIR, WORK_DIR } from '../../../common/paths.ts';
 import { type MemberDirectory, memberDirectory } from '../../../common/servers/mysql/files.ts';
 import { EXIT, print, UsageError } from '../../../common/terminal/command.ts';
 import { progressDisplay } from '../../../common/terminal/display.ts';
+import { printable } from '../../../common/terminal/printable.ts';
 import { Archive } from '../../../data/backup/binlogs/archive.ts';
 import { endLeftMysqld } from '../../../data/backup/private-mysqld.ts';
 import { type Catalog, targetOf } from '../../../data/backup/repository/catalog.ts';
 import { Lineage } from '../../../data/backup/repository/lineage.ts';
 import { predecessorsOf } from '../../../data/backup/repository/succession.ts';
-import { type EventsMode, HELD_EVENTS_NOTE } from '../../../data/backup/restore/held-events.ts';
+import { type EventsMode, heldEventsNote } from '../../../data/backup/restore/held-events.ts';
 import {
   type PlannedRestore,
   announcement,
@@ -18,6 +19,7 @@ import {
   findRestore,
 } from '../../../data/backup/restore/restore.ts';
 import { settingsReport } from '../../../data/backup/restore/settings-report.ts';
+import { STAGING_NOTE } from '../../../data/backup/restore/staging.ts';
 import { findMysql } from '../programs/programs.ts';
 import { shardDirectory, storedShards, shardDirectories } from '../shards/paths.ts';
 import { loadLocalConfig } from '../stack/config.ts';
@@ -36,10 +38,12 @@ import {
   shardProblem,
 } from './restore-shards.ts';
 import { changedSettings } from './settings-file.ts';
+import { storeNewLogins } from './staging-logins.ts';
+import { markAsStaging } from './staging.ts';
 
 interface Options {
   readonly data: string;
-  readonly at?: number;
+  readonly at?: number | 'now';
   readonly before?: string;
   /** The cluster ID of each shard, separated by commas. */
   readonly cluster?: string;
@@ -49,6 +53,7 @@ interface Options {
    */
   readonly of: string;
   readonly events?: EventsMode;
+  readonly staging?: boolean;
 }
 
 /** The member into which the backup is restored. */
@@ -59,6 +64,7 @@ interface Job extends ShardSource {
   /** The new data directory, under its temporary name. */
   readonly partial: string;
   readonly events: EventsMode | undefined;
+  readonly isStaging: boolean;
   readonly firstShard: Catalog;
   /** Collects what to print at the end. */
   readonly notes: string[];
@@ -67,7 +73,7 @@ interface Job extends ShardSource {
 
 /** `holdfast restore`: restores the backups of all shards into a new data directory. */
 export async function restore(options: Options): Promise<number> {
-  const { data, of, cluster, events } = options;
+  const { data, of, cluster, events, staging: isStaging = false } = options;
   const { partial, publish } = destinationAt(data);
   const target = targetOf(options);
   refuseGtid(target, storedShards(of));
@@ -77,7 +83,7 @@ export async function restore(options: Options): Promise<number> {
   const repositories = await openRepository(of);
   const clusters = cluster?.split(',').map((id) => id.trim()) ?? [];
   await Promise.all(directoriesIn({ data: of }).map(uploadLatest));
-  const notes: string[] = [];
+  const notes = isStaging ? [STAGING_NOTE] : [];
   const first = await findRestore(repositories.repository, target, clusters[0]);
   if (cluster === undefined) await refuseFork(first, of);
   try {
@@ -89,6 +95,7 @@ export async function restore(options: Options): Promise<number> {
       clusters,
       partial,
       events,
+      isStaging,
       firstShard: first.archived.catalog,
       notes,
       signal: interruption(),
@@ -99,7 +106,8 @@ export async function restore(options: Options): Promise<number> {
   }
   publish();
   for (const line of notes) print(line);
-  print(`Start the restored installation with: npx holdfast start --data ${data}`);
+  const unset = isStaging && repositories.password !== undefined ? 'BACKUP_REPOSITORY= ' : '';
+  print(`Start the restored installation with: ${unset}npx holdfast start --data ${data}`);
   print(
     'If another installation is running, use other ports: PORT=8100 ' +
       'HOLDFAST_BASE_PORT=19000 npx holdfast start …',
@@ -109,6 +117,9 @@ export async function restore(options: Options): Promise<number> {
 
 const memberOf = (dataDir: string): MemberDirectory =>
   memberDirectory(pathsIn(dataDir).process(FIRST));
+
+const loginsNote = (users: readonly string[]): string =>
+  `New passwords are stored for: ${printable(users.join(', '))}. Show one with npx holdfast account url USER.`;
 
 function interruption(): AbortSignal {
   const over = new AbortController();
@@ -146,7 +157,7 @@ async function restoreShards(first: PlannedRestore, job: Job): Promise<void> {
 async function restoreShard(
   shard: number,
   planned: PlannedRestore,
-  { partial, repositories, events, firstShard, notes, signal }: Job,
+  { partial, repositories, events, isStaging, firstShard, notes, signal }: Job,
 ): Promise<number | undefined> {
   for (const line of announcement(planned)) print(line);
   const dataDir = shardDirectory(partial, shard);
@@ -156,6 +167,7 @@ async function restoreShard(
   let announced: number | undefined;
   try {
     openDataDirectory(dataDir);
+    if (isStaging) markAsStaging(dataDir);
     const finding = ({ text }: { readonly text: string }): void => report(text);
     const { mysqld } = await findMysql({ cacheDir: CACHE_DIR, report: finding, signal });
     const reached = await carryOut(planned, {
@@ -165,17 +177,22 @@ async function restoreShard(
       member: { name: FIRST, directory: memberOf(dataDir) },
       passwords: readSecrets(secrets).mysql,
       events,
+      isStaging,
       firstShard,
       onRestored: ({ holdsEvents, ...restored }) => {
         const present = changedSettings(loadLocalConfig());
         if (shard === 0) notes.push(...settingsReport(restored, present, 'local'));
-        if (holdsEvents && !notes.includes(HELD_EVENTS_NOTE)) notes.push(HELD_EVENTS_NOTE);
+        const held = heldEventsNote(isStaging);
+        if (holdsEvents && !notes.includes(held)) notes.push(held);
       },
       inspect: async (server) => {
         announced = await announcedShards(server, shard);
+        const users = isStaging ? await storeNewLogins(server, dataDir) : [];
+        if (users.length > 0) notes.push(loginsNote(users));
       },
     });
-    if (repositories.password !== undefined) backupPassword(secrets, repositories.password);
+    if (repositories.password !== undefined && !isStaging)
+      backupPassword(secrets, repositories.password);
     progress.done('restore', reached);
     return announced;
   } finally {

@@ -42,6 +42,16 @@ function writeAll(path: string, all: readonly Credentials[]): void {
   }
 }
 
+/** Adds or replaces a login. */
+export function storeLogin(dataDir: string, credentials: Credentials): void {
+  const all = storedLogins(dataDir);
+  if (!all.some((one) => isDeepStrictEqual(one, credentials)))
+    writeAll(fileIn(dataDir), [
+      ...all.filter((one) => keyOf(one) !== keyOf(credentials)),
+      credentials,
+    ]);
+}
+
 /**
  * Stores the applications' MySQL passwords in `database-secrets.json`. They are not in
  * `secrets.json`, because `holdfast passwords change` could rewrite that file concurrently with a
@@ -52,9 +62,7 @@ export function fileStore(dataDir: string): CredentialStore {
   return {
     read: (key) => Promise.resolve(readAll(path).find((one) => keyOf(one) === key)),
     write: (credentials) => {
-      const all = readAll(path);
-      if (!all.some((one) => isDeepStrictEqual(one, credentials)))
-        writeAll(path, [...all.filter((one) => keyOf(one) !== keyOf(credentials)), credentials]);
+      storeLogin(dataDir, credentials);
       return Promise.resolve();
     },
     remove: (key) => {

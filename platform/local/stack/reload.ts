@@ -5,6 +5,7 @@ import { backupMode } from '../../../common/config/sections/backup.ts';
 import { validateOptions } from '../../../common/servers/mysql/options.ts';
 import { movingNotes, usesBuiltIn } from '../backup/last-repository.ts';
 import { retentionNotes } from '../backup/retention-notice.ts';
+import { refuseRepositoryOnStaging } from '../backup/staging.ts';
 import { prepareEdge } from '../edge.ts';
 import { checkOwnCertificate, prepareGatewayTls } from '../gateway/tls.ts';
 import { checkNameCase } from '../mysql/name-case.ts';
@@ -40,12 +41,14 @@ export type ReloadReport =
  * @param warn prints one line of the notices on a new password, repository or retention. They are
  * split into short lines, because the terminal truncates long ones.
  * @returns undefined if no configured repository is in use
+ * @throws ConfigError if the stack must not use it
  */
 export function prepareBackups(
   dataDir: string,
   config: LocalConfig,
   warn: (line: string) => void,
 ): string | undefined {
+  refuseRepositoryOnStaging(dataDir, config);
   if (config.shard === undefined) for (const line of movingNotes(dataDir, config)) warn(line);
   for (const line of retentionNotes(dataDir, config)) warn(line);
   if (backupMode(config.settings) !== 'configured') return undefined;
