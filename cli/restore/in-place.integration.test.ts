@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../../common/paths.ts';
+import { memberDirectory } from '../../common/servers/mysql/files.ts';
 import { hasEnded, untilPrinted } from '../../drills/harness/cli.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { slowTest } from '../../testing/tiers.ts';
@@ -65,6 +66,53 @@ test('a dropped parent table returns under load, and later writes stay', async (
   assert.match((await stack.run(...RESTORE)).stderr, /shop.customer already exists.* --as/s);
 });
 
+test('a misspelled name is refused before the full backup is downloaded', async () => {
+  const cli = stack.holdfast('restore', 'table', 'shop.custome', '--at', 'now');
+  const { data } = memberDirectory(join(stack.dataDir, 'backup', `r${cli.child.pid}`));
+  for (; !hasEnded(cli); await sleep(10)) assert.ok(!existsSync(data), 'the download has begun');
+  const { stderr } = await cli.ended;
+  assert.match(stderr, /table shop.custome did not exist at that point. Did you mean customer\?/);
+});
+
+slowTest(
+  'finds a table that a RENAME or a compressed CREATE … SELECT has made',
+  LIMIT,
+  async () => {
+    using root = await stack.connect();
+    const compress = async (value: string) => {
+      for (const member of ['mysql-0', 'mysql-1', 'mysql-2']) {
+        using session = await stack.connect(member);
+        await session.query('SET ROLE ALL');
+        await session.query(`SET GLOBAL binlog_transaction_compression = ${value}`);
+        if (member === (await stack.primary())) continue;
+        await session.query('STOP REPLICA SQL_THREAD FOR CHANNEL ""');
+        await session.query('START REPLICA SQL_THREAD FOR CHANNEL ""');
+      }
+    };
+    await compress('ON');
+    await root.query('CREATE TABLE shop.selected (id INT PRIMARY KEY) SELECT 1 AS id');
+    await compress('OFF');
+    await app.query(`CREATE TABLE draft (id INT PRIMARY KEY); INSERT INTO draft VALUES (1);
+    RENAME TABLE /* ${'long '.repeat(1000)} */ draft TO renamed`);
+    await gtidOf('RENAME TABLE');
+    for (const name of ['selected', 'renamed'])
+      assert.match(
+        await stack.output(
+          'restore',
+          'table',
+          `shop.${name}`,
+          '--at',
+          'now',
+          '--as',
+          `${name}_old`,
+        ),
+        /^Restored 1 table into shop: 1 row/m,
+      );
+    const { stderr } = await stack.run('restore', 'database', 'shoop', '--at', 'now');
+    assert.match(stderr, /database shoop did not exist at that point. Did you mean shop\?/);
+  },
+);
+
 slowTest(
   'a copy has no foreign keys or triggers, and a restored child reports its orphans',
   LIMIT,
@@ -107,7 +155,7 @@ function filesOf(pid) {
 
 /** A progress line, the temporary server's socket, and then the statements on the primary. */
 const STEPS = [
-  /downloading the full backup/,
+  /downloading/,
   /^mysqld.sock$/m,
   /^CREATE USER .*holdfast_definer/,
   /^CREATE TABLE/,

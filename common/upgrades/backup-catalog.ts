@@ -6,7 +6,7 @@
  * - Up to 0.4.0, the members' settings were not recorded, so binlogs are replayed with the defaults.
  * - Up to 0.5.0, the installation's settings were not recorded.
  * - Up to 0.6.0, a cluster could not adopt another one's backups, and the retention was not
- *   recorded. It was the present default.
+ *   recorded. It was the present default. Nor did a full backup list its tables.
  */
 
 interface AddedLists {

@@ -12,6 +12,7 @@ import { batchesOf } from '../migrate/copy/rows.ts';
 import type { MigrationSession } from '../migrate/session.ts';
 import { READ_SETTINGS } from '../migrate/snapshot/snapshot.ts';
 import { tablesOf } from '../migrate/snapshot/tables.ts';
+import { notFound } from './absent-name.ts';
 import { definitionOfCopy } from './copy-definition.ts';
 import { exactDefinition, exactView } from './exact-definition.ts';
 import type { ExportRequest } from './request.ts';
@@ -30,13 +31,6 @@ ${settingsSql(USUAL_SETTINGS)}, foreign_key_checks = 0;
 SET explicit_defaults_for_timestamp = ON, sql_generate_invisible_primary_key = OFF;
 `;
 const FOOTER = 'SET sql_mode = @old_sql_mode;\n';
-
-const notFound = (what: string, similar?: string): Problem =>
-  new Problem(
-    `The ${printable(what)} did not exist at that point${similar ? `, but ${printable(similar)} did` : ''}. Check its name, and find its DROP ` +
-      'statement with npx holdfast backup changes.',
-    { code: 'BACKUP_NOT_FOUND' },
-  );
 
 /** Reads the definitions that the request asks for, without those that the destination has. */
 async function select(

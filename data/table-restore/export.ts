@@ -17,6 +17,7 @@ import type { Repository } from '../backup/repository/repository.ts';
 import { carryOut, findRestore } from '../backup/restore/restore.ts';
 import { clusterServer } from '../migrate/server.ts';
 import { MigrationSession } from '../migrate/session.ts';
+import { refuseAbsentName } from './absent-name.ts';
 import { dumpText } from './dump.ts';
 import type { ExportRequest } from './request.ts';
 
@@ -83,6 +84,7 @@ export async function exportFromBackup(
       member: { name: '', directory: scratch },
       passwords: Object.fromEntries(accounts.map((name) => [name, password])) as Passwords,
       ...(isInPod === true && { bufferPoolMiB: SMALL_POOL_MIB }),
+      checkNames: (names, binlogs) => refuseAbsentName(request, names, binlogs),
       inspect: () => pipeline(bytes(), createGzip({ level: 1 }), output, { end: false }),
     });
     progress.done('Backup', reached);

@@ -46,7 +46,7 @@ export const listEntry = ({ catalog }: Archived, all: readonly Archived[]) => ({
   ranges: rangesOf(catalog),
   gaps: gapsOf(catalog),
   retention: retentionOf(catalog),
-  copies: catalog.copies,
+  copies: catalog.copies.map(({ names: _, ...copy }) => copy),
 });
 
 /** Implements `holdfast backup list`. */

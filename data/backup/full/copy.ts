@@ -15,6 +15,7 @@ import { executedOn } from '../restore/replay.ts';
 import type { Quota } from '../space/quota.ts';
 import { cloneAnyReplica, type CloneOptions } from './clone.ts';
 import { guardMemory } from './memory-guard.ts';
+import { packNames, tableNamesOn } from './table-names.ts';
 import { verifyBackup } from './verify.ts';
 
 const POLL_MS = 500;
@@ -69,8 +70,8 @@ async function copyAndVerify(options: CopyOptions): Promise<Copy> {
   const upload = { cluster, kind: 'copy', directory: path, names: ['.'], report } as const;
   const { id, bytes } = await repository.upload(upload, signal);
   await clear(directory);
-  const executed = await restoreAndVerify(options, id, settings);
-  return { snapshot: id, takenAt, provenAt: Date.now(), executed, bytes, variant, settings };
+  const contents = await restoreAndVerify(options, id, settings);
+  return { snapshot: id, takenAt, provenAt: Date.now(), ...contents, bytes, variant, settings };
 }
 
 /**
@@ -111,13 +112,13 @@ async function checkDiskSpace(options: CopyOptions): Promise<void> {
 
 /**
  * Restores a full backup into a temporary mysqld, and verifies the data.
- * @returns the backup's `gtid_executed`
+ * @returns what the backup contains
  */
 async function restoreAndVerify(
   options: CopyOptions,
   snapshot: string,
   settings: ReplaySettings,
-): Promise<string> {
+): Promise<Pick<Copy, 'executed' | 'names'>> {
   const { mysqld, repository, report, signal } = options;
   const directory = memberDirectory(options.directory);
   report('restoring the full backup to verify it');
@@ -125,8 +126,9 @@ async function restoreAndVerify(
   const server = await startPrivateMysqld({ mysqld, directory, settings, signal });
   try {
     const executed = await executedOn(server);
+    const names = packNames(await tableNamesOn(server));
     await verifyBackup({ ...options, server, directory });
-    return formatGtidSet(executed);
+    return { executed: formatGtidSet(executed), names };
   } finally {
     await server.kill();
   }

@@ -63,6 +63,8 @@ export interface Copy {
   readonly bytes: number;
   /** The settings of the cloned member, if they were recorded. */
   readonly settings?: ReplaySettings;
+  /** Its databases and tables, if they were recorded (see table-names.ts). */
+  readonly names?: string | undefined;
   /**
    * Set until the binlogs up to `takenAt` are uploaded. The cloned replica may have lagged, so the
    * backup cannot restore a given time, only the latest state.

@@ -15,6 +15,7 @@ import type { Program } from '../../../common/system/run.ts';
 import { UsageError } from '../../../common/terminal/command.ts';
 import { printable } from '../../../common/terminal/printable.ts';
 import { binlogPath } from '../binlogs/archive.ts';
+import { type TableNames, tableNamesOn, unpackNames } from '../full/table-names.ts';
 import {
   PRIVATE_FILES,
   type PrivateMysqld,
@@ -205,6 +206,8 @@ export interface Place {
   /** For a further shard, the catalog of shard 0. Only that one records the settings. */
   readonly firstShard?: Catalog | undefined;
   readonly onRestored?: (restored: Restored) => void;
+  /** Gets the full backup's names and the paths of the binlogs as early as possible. It may throw. */
+  readonly checkNames?: (names: TableNames, binlogs: readonly string[]) => void;
   /** Uses the restored data, before its temporary server stops. */
   readonly inspect?: (server: PrivateMysqld) => Promise<void>;
   readonly report: (text: string) => void;
@@ -230,7 +233,8 @@ export async function carryOut(planned: PlannedRestore, place: Place): Promise<s
     place.report(
       `the full backup of ${timeText(plan.copy.takenAt)} is corrupt; using an earlier one`,
     );
-    rmSync(directory.data, { recursive: true, force: true });
+    for (const path of [directory.data, join(directory.root, 'archive')])
+      rmSync(path, { recursive: true, force: true });
     return await carryOut({ ...planned, plan: next, others }, place);
   }
 }
@@ -262,15 +266,17 @@ async function restoreFiles(planned: PlannedRestore, place: Place): Promise<CutB
   const { catalog } = planned.archived;
   const { mysqld, report, signal } = place;
   const { directory } = place.member;
+  const binlogs = await fetchBinlogs(planned, place);
+  if (copy.names !== undefined) place.checkNames?.(unpackNames(copy.names), binlogs.paths);
   report('downloading the full backup');
   await planned.repository.restore(copy.snapshot, { directory: directory.data, report }, signal);
   await checkVersion(directory, mysqld.version);
-  const binlogs = await fetchBinlogs(planned, place);
   report('starting MySQL');
   const { bufferPoolMiB = bufferPoolFor(planned.plan) } = place;
   const { settings } = copy;
   const server = await startPrivateMysqld({ mysqld, directory, settings, bufferPoolMiB, signal });
   try {
+    if (copy.names === undefined) place.checkNames?.(await tableNamesOn(server), binlogs.paths);
     await replay({ server, directory, binlogs, catalog, undone, signal, report });
     await introduce(server, planned, place);
     await pauseRestoredMigration(server.query);
