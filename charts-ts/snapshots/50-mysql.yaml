@@ -559,6 +559,12 @@ spec:
               value: "30"
             - name: BACKUP_CLONE_MIB_PER_SECOND
               value: "100"
+            - name: BACKUP_SCHEDULE
+              value: ""
+            - name: BACKUP_RETENTION_DAYS
+              value: "7"
+            - name: BACKUP_RETENTION_WEEKS
+              value: "4"
             - name: BACKUP_FOLDER
               value: /var/lib/backup
             - name: MYSQL_SERVICE_PASSWORD

@@ -544,6 +544,15 @@ spec:
                     builtInMiB:
                       description: "Size limit of the built-in repository of each shard, MiB. 0: a tenth of the disk locally, and half of `backup.storage` on Kubernetes. Default: 0."
                       type: integer
+                    schedule:
+                      description: 'Time of the daily full backup, such as `"02:30"` in UTC, or `"02:30 Europe/Berlin"`. Empty: 24 hours after the last one. Default: "".'
+                      type: string
+                    retentionDays:
+                      description: "Days of point-in-time recovery to keep. A lower value is announced for 24 hours before it deletes backups. Default: 7."
+                      type: integer
+                    retentionWeeks:
+                      description: "Number of weeks, including the present one, whose last full backup is kept. Default: 4."
+                      type: integer
                     uploadSeconds:
                       description: "Interval between uploads of the binary log, seconds. For a directory, the default is 5. Default: 30."
                       type: integer
@@ -584,14 +593,17 @@ spec:
                       description: 'A new installation starts with the data in this restic repository. Empty: it starts without data. Default: "".'
                       type: string
                     until:
-                      description: 'For point-in-time recovery: a time with its zone, or the GTID before which to stop. Empty: the latest state. Default: "".'
+                      description: 'For point-in-time recovery: a time with its zone, or the GTID before which to stop. Empty or `now`: the latest state. Default: "".'
                       type: string
                     cluster:
                       description: 'ID of the cluster, if the repository holds several. With shards, one for each, separated by commas. Default: "".'
                       type: string
                     events:
-                      description: 'Whether scheduled events wait for `holdfast resume --events`. `auto`: they do if `restore.until` is set. One of auto, hold, run. Default: "auto".'
+                      description: 'Whether scheduled events wait for `holdfast resume --events`. `auto`: they do with `restore.until` or `restore.staging`. One of auto, hold, run. Default: "auto".'
                       type: string
+                    staging:
+                      description: "Makes the installation a staging copy: none of the original's passwords work, events are held, and `backup.repository` is refused. Default: false."
+                      type: boolean
                     serviceAccount:
                       description: 'An existing ServiceAccount whose cloud identity may use that repository. The MySQL pods have it while `restore.repository` is set. Default: "".'
                       type: string
