@@ -117,6 +117,23 @@ test('restore.until accepts a valid time with a zone, or a GTID', () => {
   );
   assert.throws(() => until('2026-17-12T25:00Z'), /month 17 is out of range/);
   assert.throws(() => until('2026-12-17 10:00'), /expected a date and time with a zone/);
+  assert.equal(until('now'), '');
+});
+
+test('a staging copy takes no backup repository, however it is spelled', () => {
+  const restore = { repository: 's3:store/backups', staging: true };
+  assert.equal(settingsFrom([{ restore }]).restore.staging, true);
+  assert.throws(
+    () => settingsFrom([{ restore, backup: { repository: 's3:https://store/backups/' } }]),
+    /backup.repository.*a staging copy/,
+  );
+});
+
+test('backup.schedule is refused before it reaches the backup process', () => {
+  assert.throws(
+    () => settingsFrom([{ 'backup.schedule': '30 2 * * *' }]),
+    /backup.schedule.*expected a time of day/,
+  );
 });
 
 test('rejects a MySQL option that holdfast manages, in any spelling and with any prefix', () => {
