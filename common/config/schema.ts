@@ -1,7 +1,6 @@
 import { Type, type Static, type TString } from '@sinclair/typebox';
 import { DEFAULT_NAMESPACE } from '../deployment/kubernetes.ts';
 import { DURABILITIES } from '../mysql/durability.ts';
-import { parseDailyTime } from '../values/daily-time.ts';
 import { parseTime } from '../values/time.ts';
 import {
   choice,
@@ -18,7 +17,7 @@ import { BURST_MIB } from './memory.ts';
 import { normalizeMysqlOption } from './mysql-options.ts';
 import { accounts } from './sections/accounts.ts';
 import { api } from './sections/api.ts';
-import { DEFAULT_RETENTION } from './sections/backup.ts';
+import { backupSection } from './sections/backup.ts';
 import { cluster, create, imagePullSecrets } from './sections/cluster.ts';
 import { COUNT_SETTINGS } from './sections/counts.ts';
 import { databases } from './sections/databases.ts';
@@ -179,62 +178,6 @@ const edge = section({
   resources: resources('an nginx container', '50m', '128Mi'),
 });
 
-function dailyTime(value: unknown): unknown {
-  const given = String(value).trim();
-  if (given !== '') parseDailyTime(given);
-  return given;
-}
-
-const backup = section({
-  enabled: flag(true, { description: 'Takes full backups, and archives the binary log.' }),
-  repository: text('', {
-    description:
-      'The restic repository, such as `s3:https://SERVER/BUCKET`; locally also a directory or `sftp:…`. Empty: the built-in repository, on the same site as the database.',
-    variable: 'BACKUP_REPOSITORY',
-  }),
-  builtInMiB: integer(0, [0, 1024 * MAX_MIB], {
-    description:
-      'Size limit of the built-in repository of each shard, MiB. 0: a tenth of the disk locally, and half of `backup.storage` on Kubernetes.',
-  }),
-  password: text('', {
-    description:
-      "Password of an existing repository. Empty: the one in the data directory's `secrets.json`.",
-    variable: 'BACKUP_PASSWORD',
-    platform: 'local',
-    secret: true,
-  }),
-  schedule: text('', {
-    description:
-      'Time of the daily full backup, such as `"02:30"` in UTC, or `"02:30 Europe/Berlin"`. Empty: 24 hours after the last one.',
-    normalize: dailyTime,
-  }),
-  retentionDays: integer(DEFAULT_RETENTION.days, [1, 366], {
-    description:
-      'Days of point-in-time recovery to keep. A lower value is announced for 24 hours before it deletes backups.',
-  }),
-  retentionWeeks: integer(DEFAULT_RETENTION.weeks, [0, 520], {
-    description: 'Number of weeks, including the present one, whose last full backup is kept.',
-  }),
-  uploadSeconds: integer(30, [1, 3600], {
-    description:
-      'Interval between uploads of the binary log, seconds. For a directory, the default is 5.',
-    variable: 'BACKUP_UPLOAD_SECONDS',
-  }),
-  cloneMiBPerSecond: integer(100, [0, MAX_MIB], {
-    description: 'Rate at which a full backup copies a replica, MiB/s; 0 for no limit.',
-  }),
-  storage: expandableStorage(
-    '8Gi',
-    'the built-in repository, binary logs until they are uploaded, and one copy of the data during a full backup',
-  ),
-  serviceAccount: objectName(
-    'ServiceAccount',
-    'An existing ServiceAccount for the backup pod, whose cloud identity may use the repository.',
-    'kubernetes',
-  ),
-  resources: resources('the backup container', '50m', '1280Mi'),
-});
-
 const local = section(
   {
     port: integer(8000, [1, 65_535], {
@@ -355,7 +298,7 @@ export const SCHEMA = section({
     },
     'kubernetes',
   ),
-  backup,
+  backup: backupSection,
   restore: section(
     {
       repository: text('', {

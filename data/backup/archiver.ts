@@ -2,21 +2,17 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { diskProblem, Problem } from '../../common/errors/problem.ts';
-import type { MemberAddress } from '../../common/mysql/members.ts';
 import { freeBytes } from '../../common/system/directories.ts';
-import type { Program } from '../../common/system/run.ts';
 import { printable } from '../../common/terminal/printable.ts';
-import type { DailyTime } from '../../common/values/daily-time.ts';
+import type { ArchiverOptions } from './archiver-options.ts';
 import { Archive } from './binlogs/archive.ts';
 import { Follower } from './binlogs/follow.ts';
 import { type BackupEventCode, type Part, PART_EVENTS } from './events.ts';
 import { Backoff } from './full/backoff.ts';
-import { type CopyOptions, makeCopy } from './full/copy.ts';
+import { makeCopy } from './full/copy.ts';
 import { isCopyDue } from './full/schedule.ts';
-import type { Access } from './members/members.ts';
 import {
   type Copy,
-  type Retention,
   gapsOf,
   needsCopy,
   rangesOf,
@@ -24,15 +20,14 @@ import {
   sectionOf,
   timeText,
 } from './repository/catalog.ts';
-import type { Repository } from './repository/repository.ts';
 import { DamagedError } from './repository/restic-errors.ts';
 import { afterCopy, expiryWarning, requestRetention } from './repository/retention-change.ts';
-import { Uploader, type UploaderOptions } from './repository/uploader.ts';
+import { Uploader } from './repository/uploader.ts';
 import { isWorthCopying, workLimits } from './space/limits.ts';
 import { SpaceMonitor } from './space/monitor.ts';
 import { Quota } from './space/quota.ts';
 import { isOutOfSpace, Reclaimer } from './space/reclaimer.ts';
-import type { BackupView, BackupWarning, VolumeView } from './status.ts';
+import type { BackupView, VolumeView } from './status.ts';
 
 /** The interval between polls of the members. */
 const POLL_MS = 1000;
@@ -48,27 +43,6 @@ const EVENTS_KEPT = 20;
 const OPEN_GAP =
   'New transactions cannot be restored until the next full backup is verified. It starts ' +
   'automatically while all members are healthy.';
-
-export interface ArchiverOptions
-  extends Pick<CopyOptions, 'cloneMiBPerSecond'>, Pick<UploaderOptions, 'settingsFile'> {
-  readonly members: readonly MemberAddress[];
-  readonly access: Access;
-  readonly programs: { readonly mysqld: Program; readonly mysqlbinlog: Program | undefined };
-  readonly repository: Repository;
-  /** Absolute path of the working directory, which has the archive. */
-  readonly directory: string;
-  /** The directory for full backups in progress, on the same volume. Default: `directory`. */
-  readonly scratch?: string;
-  /** Set for the built-in repository: its size limit, or 0 for a tenth of the disk. */
-  readonly builtInMiB?: number | undefined;
-  /** The time of the daily full backup; undefined for 24 hours after the last one. */
-  readonly schedule: DailyTime | undefined;
-  readonly retention: Retention;
-  /** The delay between the end of one upload and the start of the next. */
-  readonly uploadMs: number;
-  /** Called to log each event. */
-  readonly log: (code: BackupEventCode, text: string) => void;
-}
 
 /**
  * The main loop of the backup process. It archives a cluster's binlogs continuously and takes full
@@ -98,8 +72,6 @@ export class Archiver {
   #isToCheck = false;
   /** When an integrity check first found the repository corrupt (Unix time in ms), or 0. */
   #damagedAt = 0;
-  /** What a shorter retention will delete, and the full backups for which that was computed. */
-  #expiry: { readonly copies: readonly Copy[]; readonly warning: BackupWarning | null } | undefined;
 
   constructor(options: ArchiverOptions) {
     const { members, access, directory, builtInMiB: limitMiB } = options;
@@ -178,7 +150,7 @@ export class Archiver {
       reachesMysql: this.#follower.reachesMysql,
       volumes: this.#space.volumes,
       origin: this.#uploader.notice ?? null,
-      expiry: this.#expiryWarning,
+      expiry: expiryWarning(this.#archive.catalog) ?? null,
       problem: [...problems].join(' ') || null,
       events: this.#events,
     };
@@ -228,16 +200,9 @@ export class Archiver {
     const { catalog } = this.#archive;
     const retention = requestRetention(catalog, this.#options.retention, Date.now());
     this.#archive.note({ retention });
-    const warning = this.#expiryWarning;
-    if (warning !== null && retention.shorter !== retentionOf(catalog).shorter)
+    const warning = expiryWarning(this.#archive.catalog);
+    if (warning !== undefined && retention.shorter !== retentionOf(catalog).shorter)
       this.#say('BACKUP_RETENTION_SHORTENED', `${warning.cause} ${warning.remedy}`);
-  }
-
-  get #expiryWarning(): BackupWarning | null {
-    const { catalog } = this.#archive;
-    if (this.#expiry?.copies !== catalog.copies)
-      this.#expiry = { copies: catalog.copies, warning: expiryWarning(catalog) ?? null };
-    return this.#expiry.warning;
   }
 
   #noteFork(previous: string): void {

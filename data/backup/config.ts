@@ -9,7 +9,7 @@ import {
   secretSetting,
   textSetting,
 } from '../../common/config/environment.ts';
-import { DEFAULT_RETENTION } from '../../common/config/sections/backup.ts';
+import { DEFAULT_RETENTION } from '../../common/config/retention.ts';
 import { BUILT_IN_VARIABLE } from '../../common/deployment/kubernetes.ts';
 import { MEMBERS_SETTING } from '../../common/mysql/members.ts';
 import { type DailyTime, parseDailyTime } from '../../common/values/daily-time.ts';

@@ -27,23 +27,21 @@ const MAX_STATEMENT_BYTES = 60_000;
 /** Only for suggestions, so it may miss names. */
 const CREATED = /^CREATE (TABLE|DATABASE) (?:IF NOT EXISTS )?(?:`?[\w-]+`?\.)?`?([\w-]+)/i;
 
-/** Yields the statements in complete binlogs, and undefined for one that is too long to read. */
-function* statementsIn(paths: readonly string[]): Generator<string | undefined> {
-  for (const path of paths) {
-    const file = openSync(path, 'r');
-    try {
-      const [{ size }, read] = [fstatSync(file), buffered(file)];
-      for (let at = MAGIC; at < size;) {
-        const { type, length, body } = eventAt(read, at);
-        at += length;
-        // MySQL does not compress a transaction that has a statement other than BEGIN.
-        if (type !== EVENT.query) continue;
-        const isWhole = length <= MAX_STATEMENT_BYTES;
-        yield isWhole ? splitQuery(body(length)).sql.toString('latin1') : undefined;
-      }
-    } finally {
-      closeSync(file);
+/** Yields the statements in a complete binlog, and undefined for one that is too long to read. */
+function* statementsIn(path: string): Generator<string | undefined> {
+  const file = openSync(path, 'r');
+  try {
+    const [{ size }, read] = [fstatSync(file), buffered(file)];
+    for (let at = MAGIC; at < size;) {
+      const { type, length, body } = eventAt(read, at);
+      at += length;
+      // MySQL does not compress a transaction that has a statement other than BEGIN.
+      if (type !== EVENT.query) continue;
+      const isWhole = length <= MAX_STATEMENT_BYTES;
+      yield isWhole ? splitQuery(body(length)).sql.toString('latin1') : undefined;
     }
+  } finally {
+    closeSync(file);
   }
 }
 
@@ -63,7 +61,7 @@ export function refuseAbsentName(
     // A digit may precede it, as the end of a version comment's number.
     const mention = new RegExp(`(?<![A-Za-z_])${name}(?!\\w)`, isLowerCase ? 'i' : '');
     const candidates = new Set(known);
-    for (const statement of statementsIn(binlogs)) {
+    for (const statement of binlogs.values().flatMap(statementsIn)) {
       if (statement === undefined || mention.test(statement)) return;
       const [, type, created = ''] = CREATED.exec(statement) ?? [];
       if (type?.toLowerCase() === kind) candidates.add(created);

@@ -46,7 +46,7 @@ export const listEntry = ({ catalog }: Archived, all: readonly Archived[]) => ({
   ranges: rangesOf(catalog),
   gaps: gapsOf(catalog),
   retention: retentionOf(catalog),
-  copies: catalog.copies.map(({ names: _, ...copy }) => copy),
+  copies: catalog.copies.map((copy) => ({ ...copy, names: undefined })),
 });
 
 /** Implements `holdfast backup list`. */

@@ -1,4 +1,4 @@
-import { DEFAULT_RETENTION } from '../../../common/config/sections/backup.ts';
+import { DEFAULT_RETENTION } from '../../../common/config/retention.ts';
 import {
   type GtidSet,
   contains,
