@@ -24,6 +24,7 @@ import { comparisonView } from './compare/view.ts';
 import { Diagnostics } from './diagnose/diagnostics.ts';
 import { killCommand } from './diagnose/kill.ts';
 import { locksCommand } from './diagnose/locks.ts';
+import { Survey } from './diagnose/survey.ts';
 import { Evictor } from './evict/evictor.ts';
 import { ExpiryMonitor } from './expiry/monitor.ts';
 import { accountPasswords, type Source } from './expiry/sources.ts';
@@ -125,10 +126,10 @@ export function startOperator({ name, host, log, warmUpSeconds = 0 }: OperatorOp
   const sources = [...(host.certificates ?? []), accountPasswords(context, access)];
   const expiry = new ExpiryMonitor(sources, context.journal);
   const eligibility = new Eligibility(context, loop, diagnostics);
-  const recall = async (): Promise<readonly HistoryEntry[]> =>
-    (await history?.recorder.read()) ?? [];
+  const recall = (): Promise<readonly HistoryEntry[]> => entriesOf(history);
   const comparer = new Comparer({ context, access, eligibility, recall });
-  const parts = { context, loop, diagnostics, expiry, comparer, eligibility };
+  const survey = new Survey(platform.members, access);
+  const parts = { context, loop, diagnostics, survey, expiry, comparer, eligibility };
   const stopped = new AbortController();
   const { signal } = stopped;
   const hold = keepEventsRunning({ context, loop }, access, signal);
@@ -139,9 +140,11 @@ export function startOperator({ name, host, log, warmUpSeconds = 0 }: OperatorOp
       [OPERATOR_API.kill]: killCommand(context, access),
       [OPERATOR_API.releaseEvents]: hold.release,
       [OPERATOR_API.locks]: locksCommand(platform.members, access),
+      [OPERATOR_API.statements]: survey.statements,
     }),
   });
   diagnostics.start(access, signal);
+  survey.start(signal);
   const hasSpace = (member: string): boolean => diagnostics.hasSpace(member);
   context.warmth.start(platform.members, { ...access, warmUpSeconds, hasSpace, signal });
   comparer.start(signal);
@@ -171,6 +174,9 @@ export function startOperator({ name, host, log, warmUpSeconds = 0 }: OperatorOp
   return operator;
 }
 
+const entriesOf = async (history?: OperatorHistory): Promise<readonly HistoryEntry[]> =>
+  (await history?.recorder.read()) ?? [];
+
 const accessOf = ({ ca, passwords }: Host): Access => ({
   open: sessionsWith(encryptionBy(ca)),
   clock: CLOCK,
@@ -179,6 +185,7 @@ const accessOf = ({ ca, passwords }: Host): Access => ({
 
 interface Dependencies extends Comparing, Pick<Operator, 'loop'> {
   readonly diagnostics: Diagnostics;
+  readonly survey: Survey;
   readonly expiry: ExpiryMonitor;
 }
 
@@ -202,11 +209,12 @@ function pagesOf(
   metrics: Metrics,
   parts: Dependencies & { readonly hold: EventHold },
 ): Readonly<Record<string, Route>> {
-  const { context, loop, diagnostics, expiry, hold } = parts;
+  const { context, loop, diagnostics, survey, expiry, hold } = parts;
   const status = (): object => ({
     ...statusOf(name, context, loop, (members) => diagnostics.diagnose(members)),
     expiries: expiryViews(expiry.expiries, Date.now()),
     comparison: comparisonView(parts),
+    differingVariables: survey.differingVariables,
     ...(hold.isHeld() && { eventsHeld: true }),
     ...host.status?.(),
   });

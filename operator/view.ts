@@ -5,6 +5,7 @@ import type { ComparisonView } from './compare/view.ts';
 import type { KeylessTable } from './decide/inspection.ts';
 import type { Applying } from './diagnose/applying.ts';
 import type { MemberDiagnosis } from './diagnose/diagnosis.ts';
+import type { DifferingVariable } from './diagnose/variables.ts';
 import type { EventDetails } from './journal.ts';
 import type { Warmth } from './warmth/monitor.ts';
 
@@ -80,6 +81,8 @@ export interface OperatorView {
   readonly expectedFailoverSeconds?: number | null;
   /** The largest tables without a primary key. */
   readonly keylessTables?: readonly KeylessTable[];
+  /** The global variables that a SET has changed on only some members. */
+  readonly differingVariables?: readonly DifferingVariable[];
   /** The certificates and passwords that expire. */
   readonly expiries?: readonly ExpiryView[];
   /** The comparison of the members' rows. */

@@ -17,7 +17,7 @@ needs_successor() {
 # namespace is deleted.
 await_successor() {
   poll='SELECT 1 FROM DUAL WHERE NOT @@GLOBAL.read_only AND NOT @@GLOBAL.offline_mode
-    AND @@GLOBAL.rpl_semi_sync_source_enabled; DO SLEEP(0.2);'
+    AND @@GLOBAL.rpl_semi_sync_source_enabled; SET long_query_time = 3600; DO SLEEP(0.2);'
   for member in $MEMBERS; do
     [ "$member" != "$POD_NAME" ] || continue
     ASK=$member.$MEMBERS_DOMAIN timeout 20 sh -c '. /etc/holdfast/mysql-client.sh

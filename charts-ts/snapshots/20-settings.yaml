@@ -115,6 +115,7 @@ data:
     performance_schema = ON
     performance_schema_consumer_events_stages_current = ON
     performance_schema_consumer_events_waits_current = ON
+    performance_schema_instrument = 'statement/sql/do=OFF'
     loose_performance_schema_max_statement_stack = 1
     loose_performance_schema_accounts_size = 16
     loose_performance_schema_hosts_size = 16
@@ -125,7 +126,7 @@ data:
     performance_schema_instrument = 'wait/io/file/innodb/innodb_log_file=ON'
     performance_schema_instrument = 'wait/io/file/innodb/innodb_dblwr_file=ON'
     performance_schema_instrument = 'wait/io/file/sql/binlog_index=ON'
-    loose_performance_schema_digests_size = 0
+    performance_schema_digests_size = 2000
     loose_performance_schema_error_size = 0
     loose_performance_schema_events_stages_history_size = 0
     loose_performance_schema_events_stages_history_long_size = 0
@@ -143,13 +144,14 @@ data:
     loose_performance_schema_max_mutex_classes = 0
     loose_performance_schema_max_rwlock_classes = 0
     loose_performance_schema_max_socket_classes = 0
-    loose_performance_schema_max_statement_classes = 0
     loose_performance_schema_max_table_handles = 0
     loose_performance_schema_max_table_instances = 0
     loose_performance_schema_max_table_lock_stat = 0
     loose_performance_schema_max_index_stat = 0
     loose_performance_schema_max_prepared_statements_instances = 0
     loose_performance_schema_max_program_instances = 0
+    # The operator compares the variables of members that have started with the same configuration.
+    report_user = configuration-b5dfc42c3630
     slow_query_log_file = "/tmp/slow.log"
     !include /run/mysqld/options.cnf
   mysql-client.sh: (charts-ts/scripts)

@@ -182,7 +182,8 @@ function addDataAndSessions(program: Command): void {
   program
     .command('sessions')
     .description('List clients, lock waits, and what a failover would end')
-    .option('--all', 'list every session, with its whole statement')
+    .option('--statements', 'list the costliest statements of all members instead')
+    .option('--all', "list every session or statement in full, with holdfast's own statements")
     .option('--json', 'print the result as JSON')
     .action(does(async () => (await import('./sessions.ts')).sessions));
   program

@@ -17,6 +17,12 @@ import { SHOP } from '../../testing/harness/gateway.ts';
 import { skipWithout } from '../../testing/harness/stock-server.ts';
 import { set, TestStack } from '../../testing/harness/test-stack.ts';
 import { slowTest } from '../../testing/tiers.ts';
+import {
+  hasOnlyClientsInSlowLog,
+  listsCostlyStatements,
+  namesDifferingVariable,
+  runCostlyStatements,
+} from './testing/diagnostics.ts';
 
 const OPTIONS = { timeout: 170_000 };
 const SCHEMA = [
@@ -392,7 +398,11 @@ async function namesSilentGateway({ stack }: Bed): Promise<void> {
 }
 
 test('holdfast sessions', OPTIONS, async (t) => {
-  const bed = await start(t);
+  const bed = await start(t, { settings: ['mysql.slowQueryMs=100'] });
+  await t.test('status and doctor name a variable that is set on one member', async () => {
+    await runCostlyStatements(bed);
+    await namesDifferingVariable(bed.stack);
+  });
   await t.test('shows who blocks whom, and the command that ends each blocker', (step) =>
     showsBlockers(bed, step),
   );
@@ -400,6 +410,12 @@ test('holdfast sessions', OPTIONS, async (t) => {
   await t.test('names the risks that only a failover can decide', () => namesRisks(bed));
   await t.test('names exactly the sessions that a failover then closes or aborts', (step) =>
     predictsFailover(bed, step, 20),
+  );
+  await t.test('sums the costliest statements of all members, also from before a crash', (step) =>
+    listsCostlyStatements(bed.stack, step),
+  );
+  await t.test("the slow query log has none of holdfast's polls and waits", () =>
+    hasOnlyClientsInSlowLog(bed.stack),
   );
   await t.test('works without a primary', () => worksWithoutPrimary(bed));
   await t.test('names a gateway that does not respond', () => namesSilentGateway(bed));

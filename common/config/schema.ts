@@ -112,7 +112,7 @@ const mysql = section({
   }),
   performanceSchema: choice('minimal', ['minimal', 'full'], {
     description:
-      "`minimal`: only the instruments that holdfast reads. `full`: MySQL's default instrumentation, which needs more memory.",
+      "`minimal`: statement digests, and the instruments that holdfast reads. `full`: MySQL's default instrumentation, which needs more memory.",
   }),
   durability: choice('synced', DURABILITIES, {
     description:

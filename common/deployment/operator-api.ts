@@ -28,6 +28,8 @@ export const OPERATOR_API = {
   kill: '/kill',
   /** Reads the members' transactions and locks, for `holdfast sessions`. Changes nothing. */
   locks: '/locks',
+  /** Sums the members' statement digests, for `holdfast sessions --statements`. Changes nothing. */
+  statements: '/statements',
   /**
    * Makes one member's data authoritative, including changes that bypassed the binlog, by copying
    * it to the others. The body is `{ "member": "mysql-1" }`. Without `"confirm": "yes"`, this is a

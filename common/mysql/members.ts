@@ -84,3 +84,9 @@ export const acknowledgments = (members: number): number => Math.floor((members 
  * @param members N, the number of members of the cluster
  */
 export const quorum = (members: number): number => members - acknowledgments(members);
+
+/**
+ * The MySQL variable that holds a hash of the configuration with which a member has started. It is
+ * read-only, and has no effect on the server.
+ */
+export const CONFIGURATION_VARIABLE = 'report_user';

@@ -101,8 +101,7 @@ export class SwitchoverDrain {
     const isAnnounced = async (): Promise<boolean> =>
       Number((await session.send(IS_ANNOUNCED)).sets[0]?.[0]?.['yes']) === 1;
     const unlock = `DO RELEASE_LOCK('${this.#lock}')`;
-    // Keep UNTIL_ANNOUNCED out of the slow query log.
-    await session.send(`SET long_query_time = 3600; DO GET_LOCK('${this.#lock}', 0)`);
+    await session.send(`DO GET_LOCK('${this.#lock}', 0)`);
     while (!(await isAnnounced())) {
       this.#release?.();
       if (!this.#sessions.exist()) return void (await session.send(unlock));

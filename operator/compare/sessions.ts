@@ -1,4 +1,5 @@
 import type { MemberAddress } from '../../common/mysql/members.ts';
+import { OPERATOR_DATABASE } from '../../common/names.ts';
 import type { Access } from '../mysql/poller.ts';
 import type { AdminSession, Row } from '../mysql/session.ts';
 
@@ -86,16 +87,18 @@ export class MemberSessions {
     const { open, login } = this.#access;
     const options = { member: this.#member, login, deadlineMs: CONNECT_MS };
     const session = await open({ ...options, via: 'admin', multipleStatements: true });
-    await session
-      .query(
+    try {
+      // The default database tells the digests of these table scans from an application's.
+      await session.query(`USE ${OPERATOR_DATABASE}`, STATEMENT_MS);
+      await session.query(
         `SET wait_timeout = ${IDLE_SECONDS[purpose]}, lock_wait_timeout = 1,
           completion_type = NO_CHAIN, sql_mode = 'ALLOW_INVALID_DATES'`,
         STATEMENT_MS,
-      )
-      .catch((error: unknown) => {
-        session.end();
-        throw error;
-      });
+      );
+    } catch (error) {
+      session.end();
+      throw error;
+    }
     return session;
   }
 }

@@ -12,7 +12,7 @@ import type { Missing, SessionsView } from './view.ts';
 /** How long a gateway may take to list its sessions. */
 export const GATEWAY_TIMEOUT_MS = 5000;
 /** On Kubernetes, a command for the operator starts a process, which is slow on a busy node. */
-const OPERATOR_TIMEOUT_MS = 20_000;
+export const OPERATOR_TIMEOUT_MS = 20_000;
 
 export interface GatewaySource {
   readonly name: string;

@@ -17,10 +17,10 @@ const LIMITS = { groups: 10, sessions: 5, statement: 60, name: 32 };
 const NO_LIMITS = { groups: Infinity, sessions: Infinity, statement: Infinity, name: Infinity };
 type Limits = typeof LIMITS;
 
-const number = (count: number): string => count.toLocaleString('en');
+export const number = (count: number): string => count.toLocaleString('en');
 
 /** Makes a client's text one line without control characters. */
-function cut(text: string, longest: number): string {
+export function cut(text: string, longest: number): string {
   const line = printable(text.replaceAll(/[ \t\r\n\u2028\u2029]+/g, ' ').trim());
   return line.length > longest ? `${line.slice(0, longest - 1).toWellFormed()}…` : line;
 }

@@ -6,7 +6,7 @@ import { volumeWarningsOf } from './warnings.ts';
 /** Extracts the health fields of a `ShardView` from a shard's status, on either platform. */
 export function shardHealth(status?: StatusView, shard = 0): Omit<ShardView, 'shard' | 'joined'> {
   const { operator, backup, processes = [] } = status ?? {};
-  const { keylessTables = [] } = operator ?? {};
+  const { keylessTables = [], differingVariables = [] } = operator ?? {};
   const expiries = (operator?.expiries ?? []).filter(({ state }) => state !== 'valid');
   const volumeWarnings = volumeWarningsOf(operator);
   const backupWarnings = backupWarningsOf(backup);
@@ -31,6 +31,7 @@ export function shardHealth(status?: StatusView, shard = 0): Omit<ShardView, 'sh
     problems: problems.filter((problem) => typeof problem === 'string'),
     ...(updating && { updating }),
     ...(keylessTables.length > 0 && { keylessTables }),
+    ...(differingVariables.length > 0 && { differingVariables }),
     ...(operator?.eventsHeld && { eventsHeld: true }),
     ...(expiries.length > 0 && { expiries }),
     ...(volumeWarnings.length > 0 && { volumeWarnings }),

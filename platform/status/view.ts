@@ -47,6 +47,8 @@ export interface ShardView {
   readonly updating?: string;
   /** The shard's large tables without a primary key. Undefined if there are none. */
   readonly keylessTables?: readonly KeylessTable[];
+  /** The variables in which the shard's members differ. Undefined if there are none. */
+  readonly differingVariables?: NonNullable<OperatorView['differingVariables']>;
   /** Set while a restore holds the shard's scheduled events. */
   readonly eventsHeld?: true;
   /** The shard's certificates and passwords that expire soon, or have. Undefined if there are none. */

@@ -1,3 +1,4 @@
+import { whyRefused } from '../../common/config/mysql-options.ts';
 import type { OperatorView } from '../../operator/view.ts';
 import type { StatusView } from './view.ts';
 
@@ -29,6 +30,35 @@ const keylessWarnings = (
       'Make unique columns its primary key, or add an AUTO_INCREMENT key, with which each insert ' +
       'into this table changes LAST_INSERT_ID(). This SQL adds one, and blocks writes to the ' +
       `table while it runs: ${statement}`,
+  }));
+
+function lastingSetting(variable: string): string {
+  const option = variable === 'time_zone' ? 'default_time_zone' : variable;
+  const refusal = whyRefused(option, undefined);
+  return refusal?.includes('protected') === true
+    ? `It cannot be set in mysql.config: ${refusal}.`
+    : `To keep a value on all members, set mysql.config.${option} in holdfast.yaml, and apply the change.`;
+}
+
+function valuesByMember(values: Readonly<Record<string, string | null>>): string {
+  const groups = Map.groupBy(Object.keys(values), (member) => values[member]);
+  return [...groups]
+    .map(
+      ([value, members]) =>
+        `${value === '' ? 'empty' : (value ?? 'text')} on ${members.join(' and ')}`,
+    )
+    .join(', but ');
+}
+
+const variableWarnings = (
+  variables: OperatorView['differingVariables'],
+  where: string,
+): readonly Warning[] =>
+  (variables ?? []).map(({ name, values }) => ({
+    reason: `The members${where} differ in ${name}, so a failover can change it: ${valuesByMember(values)}.`,
+    remedy:
+      `${lastingSetting(name)} On the member where it was set, run as root: SET ROLE ALL; ` +
+      `RESET PERSIST IF EXISTS ${name}. To undo the change, also restore the value with SET GLOBAL.`,
   }));
 
 /** A standby with this much lag is worth a warning, in seconds. */
@@ -75,6 +105,12 @@ export function warningsOf(status: StatusView): Readonly<Record<string, readonly
       ...keylessWarnings(operator?.keylessTables, ''),
       ...further.flatMap(({ shard, keylessTables }) =>
         keylessWarnings(keylessTables, ` on shard ${shard}`),
+      ),
+    ],
+    variables: [
+      ...variableWarnings(operator?.differingVariables, ''),
+      ...further.flatMap(({ shard, differingVariables }) =>
+        variableWarnings(differingVariables, ` of shard ${shard}`),
       ),
     ],
     readers: readerWarnings(status),

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { type Connection, type QueryError, type RowDataPacket, createConnection } from 'mysql2';
+import { USERS } from '../../names.ts';
 import { Deadline, Semaphore, endOfTurn, unlessAborted } from '../async.ts';
 import { DeadlineError, InvalidInput } from '../errors.ts';
 import { type Results, type Row, readResults } from '../statements/results.ts';
@@ -31,6 +32,8 @@ export interface Target {
   readonly selectMs?: number;
   /** If true, the sessions are read-only, so the server rejects every write. */
   readonly readOnly?: boolean;
+  /** If true, the sessions only follow the cluster's state. */
+  readonly isProbe?: boolean;
 }
 
 const SQL_MODE = [
@@ -59,6 +62,12 @@ const SETTINGS = [
   // commit is hanging.
   'innodb_lock_wait_timeout=1',
 ].join(', ');
+
+const OWN_USERS: ReadonlySet<string> = new Set(Object.values(USERS));
+
+/** Keeps sessions that run no application's statements out of the slow query log. */
+const slowLogSetting = ({ isProbe = false, user, database }: Target): string =>
+  isProbe || (OWN_USERS.has(user) && !database) ? ', long_query_time=3600' : '';
 
 /**
  * The bytes that precede the SQL text in a query packet: the command byte, and an empty list of
@@ -113,7 +122,7 @@ export class Session {
     try {
       const { selectMs = 0, readOnly = false } = target;
       const sql = `SET SESSION ${SETTINGS}, max_execution_time=${selectMs},
-        transaction_read_only=${Number(readOnly)};
+        transaction_read_only=${Number(readOnly)}${slowLogSetting(target)};
         SELECT @@max_allowed_packet AS bytes, CONNECTION_ID() AS id,
           UNIX_TIMESTAMP(SYSDATE(6)) AS seconds`;
       const sent = session.send(sql);

@@ -43,7 +43,10 @@ export function watchOf(target: Target, size: number, onLost: (watch: Watch) => 
     name: target.member.name,
     pool: new Pool({ ...target, selectMs: READ_MS, readOnly: true }, { size, latency }),
     writes: new Pool(target, { size, latency }),
-    probe: new Pool(login, { size: 1, latency, onLogin, onLost: () => onLost(watch) }),
+    probe: new Pool(
+      { ...login, isProbe: true },
+      { size: 1, latency, onLogin, onLost: () => onLost(watch) },
+    ),
     latency,
     wake: () => undefined,
     doubtedAt: 0,

@@ -45,7 +45,8 @@ close_clients() {
 # Before a planned restart of a replica with applications' clients. While the lock is held, the
 # gateways move each reader to another member at the end of its transaction: see gateway/members/replicas.ts.
 drain_readers() {
-  query "SELECT GET_LOCK('holdfast.leaving', 0), SLEEP(2.5) FROM DUAL WHERE @@global.read_only
+  query "SET long_query_time = 3600;
+    SELECT GET_LOCK('holdfast.leaving', 0), SLEEP(2.5) FROM DUAL WHERE @@global.read_only
     AND EXISTS (SELECT 1 FROM performance_schema.processlist WHERE LEFT(user, 9) <> 'holdfast_'
       AND user NOT IN ('root', 'system user', 'event_scheduler', 'unauthenticated user'))"
 }

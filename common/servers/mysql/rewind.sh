@@ -106,7 +106,7 @@ request_statements() {
     WHERE channel_name = '' AND c.service_state = 'OFF'
       AND UNIX_TIMESTAMP(applying_transaction_immediate_commit_timestamp)
         BETWEEN 1 AND UNIX_TIMESTAMP() - $command_wait_s)"
-  echo "SET time_zone = '+00:00', @holdfast_rewind_request = '$1 $2';"
+  echo "SET time_zone = '+00:00', long_query_time = 3600, @holdfast_rewind_request = '$1 $2';"
   for _ in 1 2 3 4 5 6 7 8 9 10; do
     echo "DO IF(@@read_only OR $response IS NOT NULL, 0, SLEEP(0.1));"
   done

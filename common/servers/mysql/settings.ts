@@ -1,5 +1,6 @@
+import { hash } from 'node:crypto';
 import { RECEIVED_TRACE_LEVEL, type Durability } from '../../mysql/durability.ts';
-import { acknowledgments } from '../../mysql/members.ts';
+import { acknowledgments, CONFIGURATION_VARIABLE } from '../../mysql/members.ts';
 import type { CertificateFiles } from '../../security/certificate.ts';
 import type { PemFiles } from '../certificate.ts';
 import { renderOptions, type UserOptions } from './options.ts';
@@ -25,14 +26,14 @@ export interface SharedSettings extends Resources {
   /** Whether a replica acknowledges a write after syncing it or on receipt. Default: synced. */
   readonly durability?: Durability;
   readonly slowLog?: SlowLog;
+  /** The user's own MySQL options, from the `mysql.config` setting. */
+  readonly config?: UserOptions;
   /** Enables TLS for clients that request it. If omitted, TLS is disabled. */
   readonly tls?: CertificateFiles;
 }
 
 /** All settings of one member. */
 export interface MemberSettings extends SharedSettings {
-  /** The user's own MySQL options, from the `mysql.config` setting. */
-  readonly config?: UserOptions;
   /** The lines with the options of a restored backup, which `config` overrides. */
   readonly restoredOptions?: string;
   readonly port: number;
@@ -154,13 +155,11 @@ innodb_use_native_aio = OFF
 # Only MyISAM, which is disabled, uses this buffer.
 key_buffer_size = 1M`;
 
-/** Renders the `[mysqld]` options that all members share, both locally and on Kubernetes. */
-export const sharedSettings = ({
+const serverOptions = ({
   members,
   performanceSchema = 'minimal',
   binlogCompatibility = false,
   durability = 'synced',
-  slowLog,
   tls,
   ...resources
 }: SharedSettings): string => `create_admin_listener_thread = ON
@@ -176,8 +175,19 @@ ${REPLICABLE}
 ${CLOSED}${tls === undefined ? PLAIN : encrypted(tls)}
 ${SERVICE}
 ${FIXED_RESOURCES}
-${performanceSchemaOptions(performanceSchema)}
+${performanceSchemaOptions(performanceSchema)}`;
+
+/** Renders the `[mysqld]` options that all members share, both locally and on Kubernetes. */
+export function sharedSettings(settings: SharedSettings): string {
+  const { slowLog, config = {} } = settings;
+  const options = serverOptions(settings);
+  const own = Object.entries(config).toSorted(([a], [b]) => (a < b ? -1 : 1));
+  const identity = hash('sha256', JSON.stringify([options, slowLog?.thresholdMs, own]));
+  return `${options}
+# The operator compares the variables of members that have started with the same configuration.
+${CONFIGURATION_VARIABLE} = configuration-${identity.slice(0, 12)}
 ${slowLog === undefined ? '' : slowLogOptions(slowLog)}`;
+}
 
 const DISPOSABLE = `
 # A reader has no binary log, so nothing can replicate from it. After a crash, it fetches again

@@ -206,7 +206,7 @@ spec:
                       description: "Logs statements that take longer than this, milliseconds; 0 disables the log. Default: 0."
                       type: integer
                     performanceSchema:
-                      description: "`minimal`: only the instruments that holdfast reads. `full`: MySQL's default instrumentation, which needs more memory. One of minimal, full. Default: \"minimal\"."
+                      description: "`minimal`: statement digests, and the instruments that holdfast reads. `full`: MySQL's default instrumentation, which needs more memory. One of minimal, full. Default: \"minimal\"."
                       type: string
                     durability:
                       description: "What a replica has done with a write before it is acknowledged. `synced`: synced it to disk. `received`: only received it, which is faster, but loses the latest writes if that replica loses power and the primary's disk is lost too. One of synced, received. Default: \"synced\"."
