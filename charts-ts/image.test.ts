@@ -52,6 +52,7 @@ const ENTRIES = [
   ...Object.values(PROGRAMS),
   'platform/kubernetes/data/follower-process.ts',
   'cli/in-pod.ts',
+  'cli/restore/in-place.ts',
   ...['backup', 'events', 'operate', 'passwords', 'sessions', 'upgrade-mysql'].map(
     (name) => `cli/operations/${name}.ts`,
   ),

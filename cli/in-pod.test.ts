@@ -14,17 +14,18 @@ test("the image's help lists only the commands that work in a pod", () => {
   const { stdout } = inPod('--help');
   assert.match(stdout, /, upgrade-mysql$/m);
   assert.match(stdout, /default: "shop-db"/);
-  assert.doesNotMatch(stdout, /(?: {2}|, )(drill|start|restore|--target)\b/);
+  assert.doesNotMatch(stdout, /(?: {2}|, )(drill|start|--target)\b/);
   assert.match(inPod('backup', '--help').stdout, /^ {2}list /m);
 });
 
 test('the image acts on Kubernetes without --target', () => {
-  assert.match(inPod('events').stderr, /^No Kubernetes cluster is configured/);
+  for (const args of [['events'], ['restore', 'table', 'shop.orders', '--at', 'now']])
+    assert.match(inPod(...args).stderr, /^No Kubernetes cluster is configured/);
 });
 
 test('the image refuses what cannot work in a pod, and names the alternative', () => {
   for (const [args, message] of [
-    [['restore'], /^holdfast restore is not available .* restore\.repository/],
+    [['restore'], /^A restore of everything is not available .* restore\.repository/],
     [['drill', 'all'], /^holdfast drill is not available .* npm package/],
     [['status', '--target', 'local'], /^--target local is not available/],
   ]) {

@@ -4,7 +4,7 @@ import { createProgram } from './program.ts';
 
 /**
  * The commands that the controller's Role suffices for. The others need files of the user's machine,
- * port forwarding, or cluster-wide permissions.
+ * or further permissions.
  */
 const IN_POD: ReadonlySet<string> = new Set([
   'status',
@@ -22,11 +22,11 @@ const IN_POD: ReadonlySet<string> = new Set([
   'kill',
   'upgrade-mysql',
   'backup',
+  'restore',
 ]);
 
 const WITH_VALUES = 'Change the Helm values instead, and run helm upgrade';
 const REMEDIES: Readonly<Record<string, string>> = {
-  restore: 'Install a second release with the values restore.repository and restore.until',
   database:
     'The credentials of a database are in the Secret database-NAME. To add one, list it under databases in the Helm values',
   account:
@@ -34,6 +34,11 @@ const REMEDIES: Readonly<Record<string, string>> = {
   reload: WITH_VALUES,
   scale: WITH_VALUES,
 };
+
+/** Without one of these arguments, `restore` would create a data directory. */
+const IN_PLACE = ['table', 'database', '--help', '-h'];
+const SECOND_RELEASE =
+  'Use restore table or restore database, or install a second release with the values restore.repository and restore.until';
 
 function refuse(what: string, remedy = "Use the npm package's CLI"): never {
   throw new UsageError(
@@ -64,6 +69,8 @@ export function podProgram(namespace: string): Command {
     .hook('preSubcommand', (_program, command) => {
       const name = command.name();
       if (!IN_POD.has(name)) refuse(`holdfast ${name}`, REMEDIES[name]);
+      if (name === 'restore' && !program.args.some((word) => IN_PLACE.includes(word)))
+        refuse('A restore of everything', SECOND_RELEASE);
       if (program.opts<Where>().target === 'local') refuse('--target local', 'Omit the option');
     });
 }

@@ -7,7 +7,6 @@ import type { Where } from '../../common/terminal/command.ts';
 import { printable } from '../../common/terminal/printable.ts';
 import { kubernetesDatabases } from '../../platform/kubernetes/data/databases.ts';
 import { installedShards } from '../../platform/kubernetes/shard-count.ts';
-import { localHomes } from '../../platform/local/databases/adapter.ts';
 import type { Databases } from '../../platform/maintenance/databases/adapter.ts';
 import { hasDatabase } from '../../platform/maintenance/databases/observe.ts';
 import { adapterAt, shardsWith } from '../../platform/maintenance/databases/placement.ts';
@@ -43,7 +42,11 @@ export async function adaptersOf(
 ): Promise<DatabaseAdapters & Disposable> {
   const open = new DisposableStack();
   const closing = { [Symbol.dispose]: () => open.dispose() };
-  if (where.target === 'local') return Object.assign(localHomes(where.data), closing);
+  if (where.target === 'local') {
+    // Imported lazily, because the container image has no platform/local/.
+    const { localHomes } = await import('../../platform/local/databases/adapter.ts');
+    return Object.assign(localHomes(where.data), closing);
+  }
   const kube = new Kube(where.namespace);
   const adapters = Array.from({ length: await installedShards(kube) }, (_, shard) =>
     open.use(kubernetesDatabases(kube, copyTo, shard)),

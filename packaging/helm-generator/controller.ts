@@ -74,6 +74,8 @@ export const CONTROLLER_RULES: V1PolicyRule[] = byResource([
   rule('', 'persistentvolumeclaims', ['watch']),
   rule('', 'pods', ['get', 'create']),
   rule('', 'pods/log', ['get']),
+  // For `restore table` in this pod. It reaches nothing that `pods/exec` does not.
+  rule('', 'pods/portforward', ['get', 'create']),
   ...OPERATOR_RULES,
   ...maintenanceRules(DEFAULTS),
   ...onSecrets('write', ['any']),
@@ -128,8 +130,11 @@ function podSpec(): object {
           podVariable('POD_NAMESPACE', 'metadata.namespace'),
           variable(CONTROLLER_IMAGE_VARIABLE, IMAGE),
         ],
+        volumeMounts: [{ name: 'tmp', mountPath: '/tmp' }],
       },
     ],
+    // Holds the compressed dump of `restore table`. A size limit would evict the controller.
+    volumes: [{ name: 'tmp', emptyDir: {} }],
   };
 }
 

@@ -189,8 +189,17 @@ describe('a Helm release', NEEDS_HELM, () => {
     },
   );
 
-  slowTest('restores a dropped table with the default settings', LIMIT, () =>
-    checkDroppedTable(release),
+  slowTest(
+    'restores a dropped table with the default settings and kubectl alone',
+    LIMIT,
+    async () => {
+      const plugin = await release.plugin();
+      await checkDroppedTable(release, (...args) => plugin(args));
+      await assert.rejects(
+        plugin(['restore', 'table', 'holdfast.ledgr', '--at', 'now']),
+        /Did you mean ledger/,
+      );
+    },
   );
 
   slowTest('is not written to by its controller at rest', LIMIT, async (t) => {

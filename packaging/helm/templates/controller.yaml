@@ -175,6 +175,13 @@ rules:
   - apiGroups:
       - ""
     resources:
+      - pods/portforward
+    verbs:
+      - get
+      - create
+  - apiGroups:
+      - ""
+    resources:
       - secrets
     verbs:
       - create
@@ -299,6 +306,12 @@ spec:
                   fieldPath: metadata.namespace
             - name: CONTROLLER_IMAGE
               value: {{ include "holdfast.image" $ | quote }}
+          volumeMounts:
+            - name: tmp
+              mountPath: /tmp
+      volumes:
+        - name: tmp
+          emptyDir: {}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -217,6 +217,13 @@ rules:
   - apiGroups:
       - ""
     resources:
+      - pods/portforward
+    verbs:
+      - get
+      - create
+  - apiGroups:
+      - ""
+    resources:
       - secrets
     verbs:
       - create
