@@ -29,6 +29,7 @@ import { gatewayMemory } from './cases/gateway-memory.ts';
 import { largeDatabase } from './cases/large-database.ts';
 import { migrationPause } from './cases/migration-pause.ts';
 import { migration } from './cases/migration.ts';
+import { operations } from './cases/operations.ts';
 import { PEER_CASES } from './cases/peers.ts';
 import { readers } from './cases/readers.ts';
 import { recovery } from './cases/recovery.ts';
@@ -54,6 +55,7 @@ const CASES: readonly Case[] = [
   workingSet,
   verify,
   largeDatabase,
+  operations,
   recovery,
   readers,
   sites,

@@ -9,10 +9,11 @@ const SIZED_BENCHMARKS = new Set([
   'working-set',
   'verify',
   'migration',
+  'operations',
   'recovery',
   'replay',
 ]);
-const SINGLE_RUN_BENCHMARKS = new Set(['large-database', 'gateway-memory']);
+const SINGLE_RUN_BENCHMARKS = new Set(['large-database', 'operations', 'gateway-memory']);
 const UNTIMED_BENCHMARKS = new Set([
   ...SINGLE_RUN_BENCHMARKS,
   'migration',

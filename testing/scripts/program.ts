@@ -59,8 +59,8 @@ function addComparisons(program: Command): void {
     .option('--seconds <n>', 'duration of each run, in seconds', whole(1, 600), 5)
     .option(
       '--gigabytes <n>',
-      'data size for "failover-memory", "large-database", "migration", "recovery", "replay", "verify" and "working-set", in GB',
-      decimal(0.1, 100),
+      'data size for "failover-memory", "large-database", "migration", "operations", "recovery", "replay", "verify" and "working-set", in GB',
+      decimal(0.01, 100),
       1,
     )
     .option(...PRODUCTION)

@@ -2,7 +2,7 @@ import { until } from '../../../common/async/wait.ts';
 import { run } from '../../../common/system/run.ts';
 import type { ComparisonView } from '../../../operator/compare/view.ts';
 import { requireSpace } from '../large/fill.ts';
-import { resetTable, runWorkload } from '../load/sysbench.ts';
+import { resetTable, ROWS_PER_GIGABYTE, runWorkload } from '../load/sysbench.ts';
 import type { Cluster } from '../peers/cluster.ts';
 import { holdfast, type Holdfast } from '../peers/holdfast.ts';
 import {
@@ -15,8 +15,6 @@ import { rowOf, type Row } from '../results.ts';
 import { inRounds, type BenchContext, type Case } from '../rounds.ts';
 
 const TABLES = 8;
-/** A row of sysbench takes about 240 bytes, with its index entry. */
-const ROWS_PER_GIGABYTE = 4_200_000;
 const CLIENTS = 16;
 const FULL_PAIRS = 3;
 

@@ -6,6 +6,9 @@ import { APPLICATION, type Login } from '../servers/application.ts';
 import type { TestBed } from '../servers/test-bed.ts';
 import type { LoadResult } from './result.ts';
 
+/** A row of sysbench takes about 240 bytes, with its index entry. */
+export const ROWS_PER_GIGABYTE = 4_200_000;
+
 export interface Workload {
   /** A script and its options. */
   readonly script: readonly string[];

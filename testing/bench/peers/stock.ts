@@ -24,7 +24,7 @@ const TUNING =
   /^(loose_)?(innodb_|performance_schema|table_|temptable_|key_buffer|thread_cache|max_connections|replica_parallel|replica_checkpoint)/;
 
 /** Extracts holdfast's buffer sizes and InnoDB options, so that all servers are tuned alike. */
-const tuningIn = (optionFile: string): string =>
+export const tuningIn = (optionFile: string): string =>
   readFileSync(optionFile, 'utf8')
     .split('\n')
     .filter((line) => TUNING.test(line))

@@ -13,15 +13,21 @@ export interface Setup extends BenchContext {
   readonly source: PlainServer;
 }
 
+/** Starts a stock server with the account that {@link migrate} uses. */
+export async function startSource(): Promise<PlainServer> {
+  const source = await startPlainServer({ options: SOURCE_OPTIONS });
+  await source.sql(`CREATE USER mover IDENTIFIED BY '${PASSWORD}';
+    GRANT ALL ON *.* TO mover WITH GRANT OPTION`);
+  return source;
+}
+
 /** Starts a stock source and a stack, which run until `servers` is disposed of. */
 export async function startSides(
   context: BenchContext,
   servers: AsyncDisposableStack,
 ): Promise<Setup> {
   const own = servers.use(await OwnStack.create({ settings: { HOLDFAST_DATABASE_ONLY: 'true' } }));
-  const source = servers.use(await startPlainServer({ options: SOURCE_OPTIONS }));
-  await source.sql(`CREATE USER mover IDENTIFIED BY '${PASSWORD}';
-    GRANT ALL ON *.* TO mover WITH GRANT OPTION`);
+  const source = servers.use(await startSource());
   return { ...context, source, stack: await own.start(context.signal) };
 }
 
