@@ -21,7 +21,7 @@ test('the accounts setting accepts a map by user name, and the list form that ho
 for (const [value, message] of [
   ['[ops]', /expected a map/],
   ['{root: {role: admin}}', /administrative account/],
-  ['{a: {role: boss}}', /one of read-only, admin, cdc/],
+  ['{a: {role: boss}}', /one of read-only, read-write, migrator, admin, cdc/],
   ['{a: {role: cdc}}', /needs the databases/],
   ['{a: {role: admin, databases: [shop]}}', /Omit the key databases/],
   ['{a: {role: admin, passwordSecret: account-a}}', /cannot be account-a, which holdfast writes/],
