@@ -73,6 +73,11 @@ function* onKubernetes(settings: Settings): Generator<Violation> {
       'backup.repository',
       "a staging copy (restore.staging) must not write to the original's backups: remove this setting, and it uses its built-in repository",
     ];
+  if (settings.restore.staging && settings.edge.virtualIp.enabled)
+    yield [
+      'edge.virtualIp.enabled',
+      "a staging copy (restore.staging) must not compete for the original's address: turn this off",
+    ];
   for (const name of ['backup', 'restore'] as const) {
     if (!REMOTE_REPOSITORY.test(settings[name].repository))
       yield [

@@ -29,6 +29,8 @@ import { Quota } from './space/quota.ts';
 import { isOutOfSpace, Reclaimer } from './space/reclaimer.ts';
 import type { BackupView, VolumeView } from './status.ts';
 
+const POSTPONED_MS = 3_600_000;
+
 /** The interval between polls of the members. */
 const POLL_MS = 1000;
 /** The interval between measurements of the free space. */
@@ -273,6 +275,13 @@ export class Archiver {
     if (this.#uploader.isPruneDue) await this.#uploader.prune(this.#over.signal);
   }
 
+  /** A missing member postpones a backup, since its repair may need the donor, but not for long. */
+  #mayCopy(last: Copy | undefined): boolean {
+    const { isWhole, hasReplica } = this.#follower;
+    if (isWhole || !hasReplica || last === undefined) return isWhole;
+    return isCopyDue(this.#options.schedule, last.takenAt, Date.now() - POSTPONED_MS);
+  }
+
   async #copyWhenDue(): Promise<void> {
     // A backup that failed only at its last upload needs no repetition, which might not fit.
     const listed = this.#uploader.catalog.copies.find((copy) => copy === this.#unlisted);
@@ -281,7 +290,7 @@ export class Archiver {
     const last = copies.at(-1);
     const section = sections.at(-1);
     if (this.#archive.isRecovering) return;
-    if (section === undefined || !this.#follower.isWhole || !this.#retries.isDue) return;
+    if (section === undefined || !this.#mayCopy(last) || !this.#retries.isDue) return;
     const isOfSection = last !== undefined && !needsCopy(this.#archive.catalog);
     const isRecent = isOfSection && !isCopyDue(this.#options.schedule, last.takenAt, Date.now());
     // The last backup may be a copy of a replica that has since been found to differ.

@@ -117,6 +117,11 @@ export class Follower {
     );
   }
 
+  /** Whether the cluster has a primary and a replica. */
+  get hasReplica(): boolean {
+    return this.#options.members.some(({ name }) => this.isFollowing(name));
+  }
+
   /** Whether the cluster has a primary and all other members are replicating. */
   get isWhole(): boolean {
     const isAll = this.#open.length === this.#options.members.length;

@@ -18,7 +18,7 @@ export async function tableNamesOn({ query }: PrivateMysqld): Promise<TableNames
   const [row] = await query('SELECT @@lower_case_table_names AS lower');
   const groups = Map.groupBy(await query(NAMES), ({ db }) => String(db));
   return {
-    isLowerCase: Number(row?.['lower']) !== 0,
+    isLowerCase: Number(row?.['lower']) === 1,
     databases: [...groups].map(([db, rows]) => [
       db,
       rows.flatMap(({ name }) => (name === null ? [] : String(name))),

@@ -375,7 +375,11 @@ export function isBeyondRetention(takenAt: number, catalog: Catalog): boolean {
 export function dailyOf(catalog: Catalog): readonly Copy[] {
   const { copies } = catalog;
   const first = [...new Set(copies.map(dayOf))].slice(-retentionOf(catalog).days - 1)[0] ?? 0;
-  return copies.filter((copy) => dayOf(copy) >= first);
+  // An extra backup early in a day must not shorten the retention. A catalog without a retention is
+  // from a release that has already deleted those binlogs.
+  const from = (copies.at(-1)?.takenAt ?? 0) - (catalog.retention?.days ?? 0) * DAY_MS;
+  const start = copies.findLast(({ takenAt }) => takenAt <= from) ?? copies[0];
+  return copies.filter((copy) => dayOf(copy) >= Math.min(first, dayOf(start ?? copy)));
 }
 
 /**

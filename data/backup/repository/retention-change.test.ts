@@ -67,3 +67,9 @@ test('a longer retention does not report expired binary logs as gaps', () => {
   const catalog = setTo({ ...backedUp(EMPTY, 0, 59), sections }, 35, 4, 59.5);
   assert.deepEqual([gapsOf(catalog), expiryWarning(catalog)], [[], undefined]);
 });
+
+test('an extra backup early in a day does not shorten the retention', () => {
+  const nightly = range(0, 5).map((day) => ({ ...copyOn(day), takenAt: at(day + 0.875) }));
+  const extra = { ...copyOn(6), takenAt: at(5.91) };
+  assert.deepEqual(daysOf([...nightly, extra].reduce(afterCopy, setTo(EMPTY, 1, 0, 0))), [4, 5, 6]);
+});

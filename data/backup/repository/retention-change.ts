@@ -32,7 +32,7 @@ export function requestRetention(
     ...present,
     days: Math.max(present.days, wanted.days),
     weeks: Math.max(present.weeks, wanted.weeks),
-    ...(wanted.days > present.days && {
+    ...((wanted.days > present.days || catalog.retention === undefined) && {
       binlogsFrom: Math.max(present.binlogsFrom ?? 0, dailyOf(catalog)[0]?.takenAt ?? 0),
     }),
   };

@@ -7,7 +7,8 @@ import type { Catalog, Changed, SettingsRecord } from '../repository/catalog.ts'
 
 const OPTIONS = 'mysql.config';
 /** These say where an installation and its backups are, so a restored one is expected to differ. */
-const LOCATION = /^(?:backup\.|restore\.|local\.linkPort$|namespace$|platforms$)/;
+const LOCATION =
+  /^(?:backup\.(?!retention|schedule)|restore\.|local\.linkPort$|namespace$|platforms$)/;
 
 /** Prepares the settings that differ from the defaults for a comparison. */
 export const comparable = (changed: Changed): Changed =>

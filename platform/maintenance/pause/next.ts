@@ -18,8 +18,7 @@ export interface Observed {
   readonly isUpgrading: boolean;
   /** Whether an unhealthy cluster is still given time, instead of causing a refusal. */
   readonly mayWait: boolean;
-  /** Set once the stop has begun. */
-  readonly phase?: 'stopping' | 'stopped' | undefined;
+  readonly isStopped?: boolean | undefined;
 }
 
 export interface PauseAction {
@@ -29,16 +28,14 @@ export interface PauseAction {
 
 /** Decides the next step of taking a member out. Only a replica is stopped, and only one at a time. */
 export function next({ member }: PauseRequest, observed: Observed): Decision<PauseAction> {
-  const { status, isUpgrading, mayWait, phase } = observed;
+  const { status, isUpgrading, mayWait, isStopped } = observed;
   const { operator, processes } = status;
   const refuse = (reason: string): Outcome => ({
     kind: 'failed',
     reason: `Cannot pause ${member}: ${reason}`,
     code: 'OPERATION_REFUSED',
   });
-  const stop = { kind: 'stop', reason: `draining and stopping ${member}` } as const;
-  if (phase === 'stopping') return stop;
-  if (phase === 'stopped' || pausedMember(processes) === member)
+  if (isStopped === true || pausedMember(processes) === member)
     return {
       kind: 'done',
       reason: `${member} is paused. If another member fails now, writes stop. Bring it back with ${resumeCommand(member)}`,
@@ -54,7 +51,8 @@ export function next({ member }: PauseRequest, observed: Observed): Decision<Pau
     return mayWait
       ? wait(unhealthy)
       : refuse(`${unhealthy}. The other two members must be healthy. Check npx holdfast status.`);
-  if (operator?.primary !== member) return stop;
+  if (operator?.primary !== member)
+    return { kind: 'stop', reason: `draining and stopping ${member}` };
   const cold = whyNotWarm(operator);
   if (cold !== undefined) return wait(cold);
   return { kind: 'switch over', reason: `switching the primary over from ${member}` };

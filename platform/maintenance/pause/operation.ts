@@ -7,7 +7,7 @@ const TOLERATED_MS = 2000;
 /** The same after a switchover, when the replicas have yet to reconnect. */
 const AFTER_SWITCHOVER_MS = 60_000;
 
-interface Checkpoint extends SwitchoverCheckpoint, Pick<Observed, 'phase'> {
+interface Checkpoint extends SwitchoverCheckpoint, Pick<Observed, 'isStopped'> {
   /** Unix time in milliseconds. */
   readonly waitsUntil: number;
 }
@@ -20,11 +20,11 @@ export const pause: Operation<PauseRequest, Observed, PauseAction, Checkpoint> =
   timeoutMs: 600_000,
   next,
   async observe({ installation, desired, checkpoint, save }) {
-    const { phase, waitsUntil = Date.now() + TOLERATED_MS } = checkpoint;
+    const { isStopped, waitsUntil = Date.now() + TOLERATED_MS } = checkpoint;
     if (checkpoint.waitsUntil === undefined) await save({ waitsUntil });
     const own = installation.shard(desired.shard);
     return {
-      phase,
+      isStopped,
       mayWait: Date.now() < waitsUntil,
       isUpgrading: (await own.releases.pending()) !== undefined,
       status: await own.observe(),
@@ -34,9 +34,8 @@ export const pause: Operation<PauseRequest, Observed, PauseAction, Checkpoint> =
     const { installation, desired, save, report } = context;
     const own = installation.shard(desired.shard);
     if (kind === 'stop') {
-      await save({ phase: 'stopping' });
       await own.pauseMember(desired.member);
-      return await save({ phase: 'stopped' });
+      return await save({ isStopped: true });
     }
     try {
       report(await switchOver(own, context));
