@@ -311,6 +311,7 @@ test('an old password is not discarded while a session uses it', LIMIT, async ()
     'account create till --role read-only --databases shop --for mysql2',
   );
   using old = await connectSql({ uri: first });
+  await old.query('DO GET_LOCK("till", 0)');
   await holdfast('account rotate till');
   using renewed = await connectSql({ uri: await holdfast('account url till --for mysql2') });
   const { stderr } = await stack.run('account', 'rotate', 'till', '--discard-old');
@@ -322,4 +323,8 @@ test('an old password is not discarded while a session uses it', LIMIT, async ()
   await holdfast('account rotate till');
   await holdfast('account rotate till --discard-old --force');
   await renewed.query('DO 1');
+
+  await run(ops, "ALTER USER till IDENTIFIED BY 'set by hand' RETAIN CURRENT PASSWORD");
+  const manual = await stack.run('account', 'rotate', 'till', '--discard-old', '--force');
+  assert.match(manual.stderr, /the new one was never stored/);
 });

@@ -73,7 +73,7 @@ export function decide(seen: Observation): Decision {
   // A change of the source would delete the relay log of a stopped applier.
   if (!seen.isApplying)
     return { kind: 'serve', reason: 'was stopped by an administrator: run START REPLICA on it' };
-  if (seen.isReceiving) return { kind: 'serve' };
+  if (seen.isReceiving) return { kind: seen.hasOldPassword ? 'reconnect' : 'serve' };
   const kind = seen.isConnecting && !seen.hasOldPassword ? 'serve' : 'reconnect';
   if (seen.disconnectedMs < DISCONNECTED_MS) return { kind };
   const cause = seen.receiverError?.text.slice(0, 300) ?? 'no response';

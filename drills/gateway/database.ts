@@ -22,14 +22,14 @@ export async function onPrimary(
 }
 
 /**
- * Creates an empty database and a new account, as a user would.
+ * Creates an empty database and its account, as a user would.
  * @throws Problem when the stack has no gateway
  */
 export async function createDatabase(stage: Stage): Promise<Account> {
   const { stack, signal } = stage;
   await stack.gateway();
   await onPrimary(stage, `DROP DATABASE IF EXISTS ${GATEWAY_DATABASE}`);
-  const create = ['database', 'create', GATEWAY_DATABASE, '--user', `drill_${Date.now()}`];
+  const create = ['database', 'create', GATEWAY_DATABASE, '--user', 'drill_client'];
   return JSON.parse(await stack.holdfast([...create, '--json'], signal)) as Account;
 }
 

@@ -56,7 +56,8 @@ function failoverOf({ commands }: Observed, password: PasswordState): Forecast {
   if (commands === undefined) return CONTINUES;
   // A binary log stream has left its SQL session, and needs only a login to resume.
   const forecast = commands.replication.isStreaming ? CONTINUES : commands.coordinator.forecast();
-  if (forecast.outcome === 'close') return forecast;
+  if (forecast.outcome === 'close')
+    return { ...forecast, risks: [...forecast.risks, ...PASSWORD_RISKS[password]] };
   if (password === 'refused') return CANNOT_LOG_IN;
   const more = [preparedRisk(commands) ?? [], PASSWORD_RISKS[password]].flat();
   return { ...forecast, risks: [...forecast.risks, ...more] };

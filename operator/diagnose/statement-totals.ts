@@ -24,6 +24,18 @@ function summed(costs: readonly StatementCost[]): readonly StatementCost[] {
   return [...sums.values()].toSorted((a, b) => b.totalSeconds - a.totalSeconds);
 }
 
+/** MySQL sums up picoseconds in 64 bits, which overflow after 213 days of a statement's time. */
+const WRAP_SECONDS = 2 ** 64 / 1e12;
+
+function unwrapped(digest: Digest, known: Digest | undefined): Digest {
+  if (known?.firstSeen !== digest.firstSeen) return digest;
+  const wraps = Math.max(
+    0,
+    Math.ceil((known.totalSeconds - digest.totalSeconds) / WRAP_SECONDS - 0.1),
+  );
+  return { ...digest, totalSeconds: digest.totalSeconds + wraps * WRAP_SECONDS };
+}
+
 /**
  * The statement digests of all members, including those that a member has lost in a restart.
  * Performs no I/O.
@@ -43,7 +55,7 @@ export class StatementTotals {
     for (const digest of digests) {
       const known = before.get(keyOf(digest));
       const isLate = known?.firstSeen === digest.firstSeen && known.calls > digest.calls;
-      now.set(keyOf(digest), isLate ? known : digest);
+      now.set(keyOf(digest), isLate ? known : unwrapped(digest, known));
     }
     const lost = [...before]
       .filter(([key, { firstSeen }]) => now.get(key)?.firstSeen !== firstSeen)

@@ -52,3 +52,14 @@ test('compares only serving members with the same version and configuration', ()
   for (const values of [{ version: '8.4.6' }, { report_user: 'b' }, { offline_mode: 'ON' }])
     assert.deepEqual(namedBeside(values), []);
 });
+
+test("a statement's total time goes on after MySQL's timer has overflowed", () => {
+  const totals = new StatementTotals();
+  for (const [calls, totalSeconds] of [
+    [1, 18_446_000],
+    [2, 100],
+    [3, 200],
+  ] as const)
+    totals.record('mysql-0', [{ ...digest(calls, 'noon'), totalSeconds }], true);
+  assert.equal(Math.round(totals.costs[0]?.totalSeconds ?? 0), 18_446_944);
+});

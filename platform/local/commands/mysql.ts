@@ -35,7 +35,8 @@ async function waitForPrimary(dataDir: string): Promise<MemberAddress> {
 
 /**
  * `holdfast mysql`: runs an interactive mysql client against the primary, as root over the Unix
- * socket. If `max_connections` is reached, it uses the admin port, which root cannot reach.
+ * socket. If `max_connections` is reached, it uses the admin port, which root cannot reach,
+ * unless the arguments choose a socket or a user.
  * @param args options to pass to the client
  */
 export async function mysql(dataDir: string, args: readonly string[]): Promise<number> {
@@ -51,7 +52,7 @@ export async function mysql(dataDir: string, args: readonly string[]): Promise<n
     () => false,
     ({ output }: RunError) => output.includes('ERROR 1040'),
   );
-  if (isFull) {
+  if (isFull && !args.some((arg) => /^(?:-[Su]|--socket|--user)/.test(arg))) {
     process.stderr.write(
       `max_connections is reached: connecting as ${USERS.migration} to the admin port.\n`,
     );

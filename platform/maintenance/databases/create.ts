@@ -134,11 +134,11 @@ interface Login {
  * account replaces the database's stored login.
  */
 async function withKey({ read }: Primary, wanted: Wanted): Promise<Wanted> {
-  const { user, isDeclared } = wanted;
-  const stored = await read(keyOf(wanted));
-  return isDeclared || (stored?.user ?? user) === user
-    ? wanted
-    : { ...wanted, key: accountKey(user) };
+  const { database, user, isDeclared } = wanted;
+  if (isDeclared) return wanted;
+  const key = accountKey(user);
+  const { user: first = user } = (await read(keyOf(wanted))) ?? {};
+  return first !== user || (await read(key))?.database === database ? { ...wanted, key } : wanted;
 }
 
 async function chooseLogin(
@@ -214,6 +214,12 @@ export async function ensureDatabase(
   const wanted = await withKey(primary, requested);
   const { key, user } = wanted;
   const account = await existingAccount(query, wanted);
+  if (!wanted.isDeclared && account?.hasOldPassword === true && account.storedWith === null)
+    throw new Problem(
+      `Cannot store a password for ${user}: it has two, and a third would revoke one. Nothing was changed. ` +
+        `When all clients use the newer one, run npx holdfast account rotate ${user} --discard-old.`,
+      { code: 'PASSWORD_ROTATION_REFUSED' },
+    );
   await checkAccess(query, wanted, account);
   await checkMigration(query, wanted, account);
   const database = urlDatabase(wanted, account);

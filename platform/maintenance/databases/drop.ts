@@ -1,4 +1,5 @@
 import { Problem } from '../../../common/errors/problem.ts';
+import { accountKey } from '../../../common/mysql/database-names.ts';
 import { printable } from '../../../common/terminal/printable.ts';
 import type { CredentialStore } from './adapter.ts';
 import { requireAccount } from './passwords.ts';
@@ -42,6 +43,7 @@ export async function dropAccount(
 ): Promise<void> {
   const { storedWith } = await requireAccount(query, user);
   await refuseDefiner(query, user);
-  if (storedWith !== null && (await read(storedWith))?.user === user) await remove(storedWith);
+  for (const key of [accountKey(user), storedWith])
+    if (key !== null && (await read(key))?.user === user) await remove(key);
   await query("DROP USER ?@'%'", [user]);
 }

@@ -2,7 +2,7 @@ import { Problem } from '../../../common/errors/problem.ts';
 import { accountKey } from '../../../common/mysql/database-names.ts';
 import { fingerprintOf } from '../../../common/mysql/password-fingerprint.ts';
 import type { Credentials } from './adapter.ts';
-import { accountsOf, type Account } from './observe.ts';
+import { accountsOf, hasPassword, type Account } from './observe.ts';
 import { marked } from './password-fingerprints.ts';
 import type { Primary, Query } from './primary.ts';
 
@@ -146,7 +146,7 @@ export async function discardOldPassword(
   if (!account.hasOldPassword) return;
   const stored = account.storedWith === null ? undefined : await read(account.storedWith);
   if (stored?.user === user) {
-    if (!(await isCurrent(stored, account))) {
+    if (!(await hasPassword(query, user, stored.password))) {
       throw new Problem(
         `Cannot discard the old password of ${user}: the new one was never stored, so clients ` +
           'may have only the old one. Repeat the rotation with --replace-new.',
