@@ -147,7 +147,7 @@ test('the alert summary and the dashboard identify the shard that has no primary
     exp_labels: { namespace: 'shop-shard-1', severity: 'critical', shard: '1' },
     exp_annotations: {
       summary: 'Shard 1: MySQL has no writable primary, or writes on it are blocked.',
-      runbook: 'docs/guides/monitoring.md#holdfastwritesunavailable',
+      runbook_url: 'docs/guides/monitoring.md#holdfastwritesunavailable',
     },
   };
   const available = [1, 0, 1].map((value, shard) => ({
@@ -182,7 +182,7 @@ test("the replication lag alert's summary names the member and its lag", async (
     exp_labels: { namespace: 'shop', severity: 'warning', member: 'mysql-1' },
     exp_annotations: {
       summary: 'mysql-1 has a replication lag of 1m 30s.',
-      runbook: 'docs/guides/monitoring.md#holdfastreplicationlag',
+      runbook_url: 'docs/guides/monitoring.md#holdfastreplicationlag',
     },
   };
   const check = { eval_time: '9m', alertname: 'HoldfastReplicationLag', exp_alerts: [expected] };
