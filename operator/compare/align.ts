@@ -54,16 +54,15 @@ async function executedOn(member: MemberSessions): Promise<string> {
 const waitOneSecond = (executed: string): string =>
   `SELECT WAIT_FOR_EXECUTED_GTID_SET('${executed}', 1) AS isLate`;
 
+/** Keeps the session that holds a marker back from expiring meanwhile. */
 async function catchUp(replica: MemberSessions, executed: string): Promise<void> {
   const wait = waitOneSecond(executed);
-  for (let seconds = 0; seconds < CATCH_UP_SECONDS; seconds += 1)
-    if ((await replica.values('marker', wait))['isLate'] === 0) return;
+  for (let seconds = 0; seconds < CATCH_UP_SECONDS; seconds += 1) {
+    await replica.ping('marker');
+    if ((await replica.values('reader', wait))['isLate'] === 0) return;
+  }
   throw new Error(`${replica.name} did not catch up within ${CATCH_UP_SECONDS} s`);
 }
-
-/** Ends the session, because it could expire while the other replica catches up. */
-const catchUpAndEnd = (replica: MemberSessions, executed: string): Promise<void> =>
-  catchUp(replica, executed).then(() => replica.end('marker'));
 
 const isSameSet = (one: unknown, other: unknown): boolean =>
   sameGtidSet(parseGtidSet(String(one)), parseGtidSet(String(other)));
@@ -93,7 +92,7 @@ async function alignWhileQuiet(primary: MemberSessions, replicas: Replicas): Pro
   if (isLagging && !isSameSet(await executedOn(primary), executed)) return false;
   const found = await Promise.all(
     replicas.map(async (replica) => {
-      await catchUpAndEnd(replica, executed);
+      await catchUp(replica, executed);
       return quietSnapshot(replica);
     }),
   );
@@ -136,7 +135,7 @@ async function awaitEarlierMarkers(primary: MemberSessions, replicas: Replicas):
   const executed = await executedOn(primary);
   await Promise.all(
     replicas.map(async (replica) => {
-      if ((await markersOn(replica)) !== expected) await catchUpAndEnd(replica, executed);
+      if ((await markersOn(replica)) !== expected) await catchUp(replica, executed);
     }),
   );
 }
@@ -150,17 +149,25 @@ interface Marker {
 const seesMarker = ({ id, token }: Marker): string =>
   `SELECT token = ${token} AS seesMarker FROM ${MARKERS} WHERE id = ${id}; ${UNLOCK}`;
 
-/** Starts all snapshots just before a marker. On a replica, a row lock holds the marker back. */
+/**
+ * Starts all snapshots just before a marker. On a replica, a row lock holds the marker back.
+ *
+ * The session with that lock must send no further statement. A GRANT that waits to commit after the
+ * marker holds the ACL cache lock, for which every statement waits, even if its client has left.
+ */
 async function alignAtMarker(
   primary: MemberSessions,
   replicas: Replicas,
   id: number,
 ): Promise<boolean> {
   const marker = { id, token: randomInt(1, 2 ** 47) };
-  const lock = `ROLLBACK; BEGIN; SELECT id FROM ${MARKERS} WHERE id = ${id} FOR SHARE`;
+  const lock = `BEGIN; SELECT id FROM ${MARKERS} WHERE id = ${id} FOR SHARE`;
   await Promise.all(replicas.map((replica) => replica.query('marker', lock)));
   const executed = await snapshotBefore(primary, marker);
-  if (executed === undefined) return false;
+  if (executed === undefined) {
+    await Promise.all(replicas.map((replica) => replica.end('marker')));
+    return false;
+  }
   const results = await Promise.all(
     replicas.map(async (replica) => {
       await catchUp(replica, executed);

@@ -55,6 +55,10 @@ export class MemberSessions {
     return (await this.#session(purpose)).id;
   }
 
+  async ping(purpose: Purpose): Promise<void> {
+    (await this.#sessions.get(purpose))?.ping();
+  }
+
   /** Ends one session, which releases its locks. */
   async end(purpose: Purpose): Promise<void> {
     const session = this.#sessions.get(purpose);

@@ -87,6 +87,8 @@ export interface AdminSession {
    * @param idleMs the stream fails after this long without data
    */
   readonly dump: (request: Buffer, idleMs: number) => AsyncIterable<Buffer>;
+  /** Restarts the idle timeout, without a statement and without waiting for the response. */
+  readonly ping: () => void;
   /** Resolves when the connection is lost or ended. The error says why. */
   readonly lost: Promise<Error>;
   readonly alive: boolean;
@@ -220,6 +222,7 @@ function wrap(
       cutOff(connection);
       loss.report(new Error('connection closed by the operator'));
     },
+    ping: () => connection.ping(() => undefined),
     dump: (request, idleMs) => {
       const socket = startDump(connection, request);
       const timeout = `${name}: no binary log data within ${idleMs} ms`;

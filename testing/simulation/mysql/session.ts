@@ -206,4 +206,8 @@ class ClientSession implements AdminSession {
     const { system, process } = this.#mysqld;
     system.network.send(this.#up, () => this.#mysqld.hangUp(this.#server), process);
   }
+
+  ping(): never {
+    throw new ModelError('Only row comparisons ping, and the simulation has none.');
+  }
 }
