@@ -122,7 +122,7 @@ export class SimulatedLink implements Link {
       throw new ModelError('The simulated gateway streams only to replicas.');
     };
     const lost = Promise.withResolvers<Error>().promise;
-    return { id: 0, alive: true, lost, query, dump, end: () => undefined };
+    return { id: 0, alive: true, lost, query, dump, ping: () => undefined, end: () => undefined };
   }
 
   #poll(
