@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
+import { gatewayLock, SWITCHOVER_LOCK } from '../../common/names.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { FIND_SESSION } from '../procedures/sessions.ts';
@@ -223,6 +224,35 @@ test(
       },
     );
     await Promise.all(idle.map((one) => one.end()));
+  },
+);
+
+test(
+  'a session that is killed during a switchover stays dead, even if its gateway notices only afterward',
+  OPTIONS,
+  async () => {
+    const killer = await bed.connectTo(0);
+    const victim = await bed.connectTo(1);
+    const open = await run(await bed.connectTo(0), 'BEGIN');
+    const observer = await bed.connect({ port: (await bed.primary()).port });
+    const thread = await value(victim, 'SELECT CONNECTION_ID()');
+    const switchover = bed.switchover();
+    // On a slow machine, the switchover may stop waiting for the open transaction, and end the observer.
+    const during = (what, isMet) => waitFor(what, () => isMet().catch(() => true));
+    const isFree = `SELECT IS_FREE_LOCK('${gatewayLock(1)}') AND NOT IS_FREE_LOCK('${SWITCHOVER_LOCK}')`;
+    await during('the drain of gateway 1', async () => (await value(observer, isFree)) === 1);
+    bed.gateways[1].kill('SIGSTOP');
+    const kill = outcomeOf(killer.query(`KILL ${victim.threadId}`));
+    try {
+      await during('the end of the thread', async () =>
+        (await rows(observer, 'SHOW PROCESSLIST')).every(([id]) => id !== thread),
+      );
+      await Promise.all([open.query('COMMIT'), switchover]);
+    } finally {
+      bed.gateways[1].kill('SIGCONT');
+    }
+    assert.equal(await kill, 'ok');
+    assert.equal(await outcomeOf(victim.query('DO 1')), 'closed');
   },
 );
 

@@ -3,6 +3,7 @@ import type { Member, MemberPool } from '../../../common/mysql-client/connection
 import type { Kill, Statement } from '../../decide/statements/statement.ts';
 import { ServerError } from '../../errors.ts';
 import { HEARTBEAT_MS } from '../../failover/lease.ts';
+import { isReplaced } from '../../members/primary.ts';
 import { FIND_SESSION, KILL_AS_ADMIN } from '../../procedures/sessions.ts';
 import { ERRNO, HEADER } from '../../protocol/constants.ts';
 import { okPacket, Packets, queryPacket } from '../../protocol/packets.ts';
@@ -90,11 +91,12 @@ async function orAsAdmin(
     .poolOf(member.name)
     ?.run(`CALL ${KILL_AS_ADMIN}(?, ?, ?)`, values, { deadlineMs: 5000 })
     .catch(() => undefined);
-  // This statement also clears the error from the session's diagnostics.
-  return result === undefined
-    ? response
-    : coordinator.serve({ packet: queryPacket('DO 0'), statement });
+  return result === undefined ? response : succeed(coordinator, statement);
 }
+
+/** Responds with OK, and clears the last error from the session's diagnostics. */
+const succeed = (coordinator: RecoveryCoordinator, statement: Statement): Promise<Packets> =>
+  coordinator.serve({ packet: queryPacket('DO 0'), statement });
 
 function isError(packets: Packets, errno: number): boolean {
   const [first] = packets.payloads();
@@ -108,6 +110,25 @@ function isError(packets: Packets, errno: number): boolean {
  * @throws the same errors as {@link RecoveryCoordinator.serve}
  */
 export async function killSession(
+  coordinator: RecoveryCoordinator,
+  statement: Statement,
+  kill: Kill,
+): Promise<Packets> {
+  const { switchover, topology, holdMs } = coordinator.connector.context;
+  const { epoch } = coordinator.link;
+  const packets = await killOnce(coordinator, statement, kill);
+  const isOvertaken = switchover.isReleasing || isReplaced(topology, epoch);
+  if (kill.scope === 'QUERY' || !isOvertaken || packets.payloads()[0]?.[0] !== HEADER.ok)
+    return packets;
+  // If the primary closes before the session's gateway has probed it, that gateway takes the KILL for
+  // a failure of the member, and continues the session on the next primary.
+  const endsAt = performance.now() + holdMs;
+  while (switchover.isReleasing && performance.now() < endsAt) await sleep(POLL_MS);
+  const again = await killOnce(coordinator, statement, kill);
+  return isError(again, ERRNO.noSuchThread) ? succeed(coordinator, statement) : again;
+}
+
+async function killOnce(
   coordinator: RecoveryCoordinator,
   statement: Statement,
   kill: Kill,
