@@ -76,6 +76,18 @@ export async function initializeMember(member: Initialization): Promise<readonly
 export const emptyDataIn = (cacheDir: string, { mysqld, lowerCaseNames }: DataMaking): string =>
   join(cacheDir, `first-data-${lowerCaseNames === true ? 'lower-case-' : ''}${mysqld.version}`);
 
+/** Like {@link makeData}, but copies the template if `cacheDir` has one. */
+export function copyOrMakeData(
+  directory: string,
+  cacheDir: string,
+  making: DataMaking,
+): Promise<void> {
+  const template = emptyDataIn(cacheDir, making);
+  return existsSync(template)
+    ? cp(template, directory, { recursive: true, mode: constants.COPYFILE_FICLONE })
+    : makeData(directory, making);
+}
+
 /**
  * Creates the template data directory unless it exists, which takes a second or two.
  * @returns its path

@@ -19,6 +19,7 @@ import {
   listed,
   tableFingerprint,
   tablesOf,
+  type Table,
 } from '../../../common/servers/mysql/fingerprints/fingerprints.ts';
 import type { Archive } from '../binlogs/archive.ts';
 import type { Follower } from '../binlogs/follow.ts';
@@ -73,7 +74,7 @@ export async function verifyBackup(options: VerifyOptions): Promise<void> {
   for (;;) {
     const remaining = await compare(options, equal);
     const left = remaining === undefined ? Infinity : Object.values(remaining).flat().length;
-    if (left === 0) return checkTables(options);
+    if (left === 0) return;
     [fewest, tries] = left < fewest ? [left, 1] : [fewest, tries + 1];
     if (tries >= TRIES) throw failure(remaining);
     await sleep(AGAIN_MS, undefined, { signal: options.signal });
@@ -108,7 +109,11 @@ async function compare(options: VerifyOptions, equal: Set<string>): Promise<Rema
     const what = describe(table);
     if (equal.has(what) || postponed.has(what)) continue;
     report(`verifying: ${equal.size} of ${tables.length} tables`);
-    restored.set(what, (await tableFingerprint(server.query, table)) ?? 'unreadable');
+    const [fingerprint = 'unreadable'] = await Promise.all([
+      tableFingerprint(server.query, table),
+      checkTable(server, table),
+    ]);
+    restored.set(what, fingerprint);
     if (restored.get(what) === fingerprints.get(what)) equal.add(what);
   }
   return { different: differences(fingerprints, restored), unread };
@@ -135,20 +140,16 @@ async function readReplica(options: VerifyOptions, skipped: Set<string>): Promis
   );
 }
 
-async function checkTables({ server: { query }, report }: VerifyOptions): Promise<void> {
-  const tables = (await tablesOf(query)).filter(({ engine }) => engine === 'InnoDB');
-  for (const [index, { path }] of tables.entries()) {
-    report(`running CHECK TABLE: ${index} of ${tables.length} tables`);
-    const rows = await query(`CHECK TABLE ${path}`);
-    const status = rows.find((row) => row['Msg_type'] === 'status')?.['Msg_text'];
-    if (status !== 'OK') {
-      throw new Problem(
-        `Backup verification failed: CHECK TABLE reports that ${listed([path])} is ` +
-          `corrupt (${String(status)}). The backup is discarded and retried.`,
-        { code: 'BACKUP_CORRUPT' },
-      );
-    }
-  }
+async function checkTable({ query }: PrivateMysqld, { path, engine }: Table): Promise<void> {
+  if (engine !== 'InnoDB') return;
+  const rows = await query(`CHECK TABLE ${path}`);
+  const status = rows.find((row) => row['Msg_type'] === 'status')?.['Msg_text'];
+  if (status === 'OK') return;
+  throw new Problem(
+    `Backup verification failed: CHECK TABLE reports that ${listed([path])} is ` +
+      `corrupt (${String(status)}). The backup is discarded and retried.`,
+    { code: 'BACKUP_CORRUPT' },
+  );
 }
 
 /** Waits until the archive contains `wanted`. Throws if archiving stops making progress. */

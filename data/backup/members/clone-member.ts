@@ -2,8 +2,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../../../common/mysql-client/connections/connections.ts';
 import { USERS } from '../../../common/names.ts';
+import { CACHE_DIR } from '../../../common/paths.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
-import { makeData } from '../../../common/servers/mysql/initialize.ts';
+import { copyOrMakeData } from '../../../common/servers/mysql/initialize.ts';
 import { markLowerCaseNames } from '../../../common/servers/mysql/name-case.ts';
 import type { Program } from '../../../common/system/run.ts';
 import { type PrivateMysqld, startPrivateMysqld } from '../private-mysqld.ts';
@@ -53,7 +54,7 @@ export async function cloneMember(options: Cloning, member: Member): Promise<str
   const copy = join(options.directory, 'copy');
   const over = new AbortController();
   const either = AbortSignal.any([signal, over.signal]);
-  await makeData(own.data, { mysqld, lowerCaseNames, signal: either });
+  await copyOrMakeData(own.data, CACHE_DIR, { mysqld, lowerCaseNames, signal: either });
   const server = await startPrivateMysqld({ mysqld, directory: own, signal: either });
   const from = `'${USERS.replication}'@?:${port} IDENTIFIED BY ?`;
   try {
