@@ -10,6 +10,7 @@ import {
 } from '../../../common/servers/mysql/fingerprints/fingerprints.ts';
 import { makeData } from '../../../common/servers/mysql/initialize.ts';
 import { waitFor } from '../../../drills/harness/wait.ts';
+import { isApplicationWork } from '../../../operator/diagnose/digests.ts';
 import { temporaryDirectory } from '../../../testing/harness/directory.ts';
 import { openReplication, value } from '../../../testing/harness/replication.ts';
 import { type TestMember, startMembers, testPrograms } from '../../../testing/harness/servers.ts';
@@ -123,6 +124,16 @@ test(
     );
   },
 );
+
+test("a backup's checksums do not count as an application's statements", LIMIT, async (t) => {
+  await asRoot(replica, 'TRUNCATE performance_schema.events_statements_summary_by_digest');
+  await fingerprintsOf(replica, t.signal);
+  using operator = await replica.connect('operator');
+  const [rows] = await operator.query(`SELECT SCHEMA_NAME AS \`database\`, DIGEST_TEXT AS statement
+    FROM performance_schema.events_statements_summary_by_digest WHERE DIGEST_TEXT LIKE '%orders%'`);
+  assert.notDeepEqual(rows, []);
+  assert.deepEqual(rows.filter(isApplicationWork), []);
+});
 
 test(
   'a backup of all databases passes verification even if the live data changes after the backup was taken',

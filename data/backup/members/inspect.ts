@@ -4,7 +4,7 @@ import { type GtidSet, parseGtidSet } from '../../../common/gtid/set.ts';
 import { type Member, Pool } from '../../../common/mysql-client/connections/connections.ts';
 import { classify } from '../../../common/mysql-client/errors.ts';
 import { waitersOf } from '../../../common/mysql/waiters.ts';
-import { USERS } from '../../../common/names.ts';
+import { OPERATOR_DATABASE, USERS } from '../../../common/names.ts';
 import {
   type Fingerprints,
   type Query,
@@ -147,6 +147,8 @@ export async function snapshotOf(
   const read = new Map<string, string>();
   let begun: { readonly executed: GtidSet; readonly tables: readonly string[] } | undefined;
   const readAll = async (query: Query, id: number): Promise<void> => {
+    // Statement digests tell holdfast's statements from the applications' by their database.
+    await query(`USE ${OPERATOR_DATABASE}`);
     const executed = await beginSnapshot(query);
     const endMs = performance.now() + SNAPSHOT_MS;
     await query('SAVEPOINT unlocked');
