@@ -69,13 +69,14 @@ export const isStalled = ({ waiting }: OperationRecord): boolean =>
 
 /**
  * Returns the status's `operation` field, which is absent unless an operation is in progress or has
- * failed.
+ * failed. Only a command requests a pause, and it has reported a refusal that changed nothing.
  */
 export function operationStatus(record: OperationRecord | undefined): {
   readonly operation?: OperationView;
 } {
   if (record === undefined || record.outcome?.kind === 'done') return {};
   const { id, request, requestedAt, step, waiting, outcome } = record;
+  if (request.kind === 'pause' && step === null && outcome !== null) return {};
   return { operation: { id, request, requestedAt, step, waiting, outcome } };
 }
 

@@ -51,7 +51,9 @@ function stateOf(status: StatusView): Pick<Headline, 'state' | 'since' | 'detail
   if (stopping === true) return { state: 'stopping', detail: 'holdfast is shutting down' };
   const updating = plannedRestart(status);
   if (updating !== undefined) {
-    const effects = healthProblems(status).map(({ text }) => text);
+    const effects = healthProblems(status).map(({ text }) =>
+      text.replace(/^MySQL is degraded: /, ''),
+    );
     return {
       state: 'updating',
       detail: [`applying new settings to ${updating}`, ...effects].join('; '),

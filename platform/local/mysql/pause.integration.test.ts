@@ -16,6 +16,7 @@ slowTest('only one member is ever paused', { timeout: 400_000 }, async (t) => {
     stack.signal('mysql-2', 'SIGCONT');
     assert.match(stderr, /^Cannot pause mysql-1: mysql-2 is unreachable/);
     await stack.healthy();
+    assert.doesNotMatch(await stack.output('status'), /pause operation/);
   });
 
   await t.test('one of two simultaneous requests is refused', async () => {
