@@ -35,7 +35,7 @@ export const STEPS: readonly Step[] = [
   bench('--pairs 3 --seconds 2', 'capacity'),
   bench('--pairs 1 --seconds 60', 'batch-failover'),
   bench('--pairs 3 --seconds 2 --gigabytes 1', 'recovery'),
-  bench('--pairs 1 --gigabytes 1', 'large-database'),
+  bench('--pairs 1 --gigabytes 1', 'large-database', 'operations'),
   bench('--pairs 1 --seconds 600 --gigabytes 0.5', 'replay'),
   bench('--pairs 3 --seconds 120 --gigabytes 2', 'working-set'),
   bench('--pairs 7 --seconds 5 --gigabytes 2', 'verify'),
