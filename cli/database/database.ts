@@ -153,7 +153,7 @@ export async function rotate(given: Options, user: string): Promise<number> {
   hint(key === null ? SHOWN_ONCE : whereStored(options, key));
   hint(
     'The old password remains valid. When all clients use the new one, run ' +
-      `${command(options)} rotate ${user} --discard-old.`,
+      `${command(options, 'account')} rotate ${user} --discard-old.`,
   );
   explain(address);
   return EXIT.ok;

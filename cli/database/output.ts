@@ -1,6 +1,7 @@
 import { ownerOf, secretNameOf } from '../../common/mysql/database-names.ts';
 import { inColumns } from '../../common/terminal/columns.ts';
 import { print } from '../../common/terminal/command.ts';
+import { locationOf } from '../../common/terminal/location.ts';
 import { urlOf, type Address } from '../../platform/maintenance/databases/adapter.ts';
 import { formFor } from '../../platform/maintenance/databases/drivers.ts';
 import type { Options } from './options.ts';
@@ -15,8 +16,8 @@ interface Login {
  * Returns the start of a command to suggest to the user, such as `npx holdfast database`, with the
  * options that select the same installation.
  */
-export const command = ({ target, namespace }: Options, group = 'database'): string =>
-  `npx holdfast ${target === 'kubernetes' ? `--target kubernetes -n ${namespace} ` : ''}${group}`;
+export const command = (options: Options, group = 'database'): string =>
+  `npx holdfast${locationOf(options)} ${group}`;
 
 /** Prints to standard error, so that a script can capture just the result from standard output. */
 export const hint = (line: string): void => {

@@ -1,8 +1,6 @@
-import { join } from 'node:path';
-import { DEFAULT_NAMESPACE } from '../../common/deployment/kubernetes.ts';
 import { OPERATOR_API } from '../../common/deployment/operator-api.ts';
-import { WORK_DIR } from '../../common/paths.ts';
 import { EXIT, print, type Where } from '../../common/terminal/command.ts';
+import { locationOf } from '../../common/terminal/location.ts';
 import { printableLines } from '../../common/terminal/printable.ts';
 import type { StatementsReport } from '../../operator/diagnose/survey.ts';
 import { OPERATOR_TIMEOUT_MS } from '../../platform/sessions/gather.ts';
@@ -15,14 +13,6 @@ interface Options extends Where {
   readonly statements?: boolean;
   readonly all?: boolean;
   readonly json?: boolean;
-}
-
-/** The options that select an installation. Without them, an ID could name another's session. */
-function locationOf({ target, namespace, data }: Where): string {
-  if (target === 'kubernetes')
-    return ` --target kubernetes${namespace === DEFAULT_NAMESPACE ? '' : ` -n ${namespace}`}`;
-  if (data === join(WORK_DIR, '.data')) return '';
-  return ` --data ${/^[\w./-]+$/.test(data) ? data : `'${data.replaceAll("'", String.raw`'\''`)}'`}`;
 }
 
 // JSON.stringify leaves C1 and bidirectional controls as they are. Their escapes are valid JSON.

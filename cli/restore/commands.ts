@@ -12,7 +12,7 @@ export function addRestoreCommands(program: Command, defaultData: string): void 
     .description('Recover everything (into a new --data), a table or a database')
     .option(
       '--at <time>',
-      'restore the transactions committed up to this time, or now for all (the default)',
+      'restore the transactions committed up to this time, or now for all (the default of a full restore)',
       timeOrNow,
     )
     .option(

@@ -96,7 +96,7 @@ function configuredAccess(root: string, config: LocalConfig): Access {
   if (location === undefined) {
     throw new UsageError(
       `${root} has no backups, and no backup repository is configured. Set BACKUP_REPOSITORY to ` +
-        'a directory, s3:… or sftp:….',
+        'a directory, s3:… or sftp:…, or name the original data directory with restore --of.',
       { code: 'BACKUP_NOT_CONFIGURED' },
     );
   }

@@ -5,6 +5,7 @@ import { CACHE_DIR, WORK_DIR } from '../../../common/paths.ts';
 import { type MemberDirectory, memberDirectory } from '../../../common/servers/mysql/files.ts';
 import { EXIT, print, UsageError } from '../../../common/terminal/command.ts';
 import { progressDisplay } from '../../../common/terminal/display.ts';
+import { dataOption } from '../../../common/terminal/location.ts';
 import { printable } from '../../../common/terminal/printable.ts';
 import { Archive } from '../../../data/backup/binlogs/archive.ts';
 import { endLeftMysqld } from '../../../data/backup/private-mysqld.ts';
@@ -105,9 +106,10 @@ export async function restore(options: Options): Promise<number> {
     throw error;
   }
   publish();
-  for (const line of notes) print(line);
+  for (const line of notes)
+    print(line.replaceAll('npx holdfast ', () => `npx holdfast${dataOption(data)} `));
   const unset = isStaging && repositories.password !== undefined ? 'BACKUP_REPOSITORY= ' : '';
-  print(`Start the restored installation with: ${unset}npx holdfast start --data ${data}`);
+  print(`Start the restored installation with: ${unset}npx holdfast start${dataOption(data)}`);
   print(
     'If another installation is running, use other ports: PORT=8100 ' +
       'HOLDFAST_BASE_PORT=19000 npx holdfast start …',
