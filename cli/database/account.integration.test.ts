@@ -321,6 +321,8 @@ test('an old password is not discarded while a session uses it', LIMIT, async ()
   await assert.rejects(run(first, 'DO 1'), { errno: 1045 });
 
   await holdfast('account rotate till');
+  const alone = await stack.run('account', 'rotate', 'till', '--force');
+  assert.match(alone.stderr, /only together with --discard-old/);
   await holdfast('account rotate till --discard-old --force');
   await renewed.query('DO 1');
 

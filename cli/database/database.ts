@@ -129,6 +129,8 @@ export async function rotate(given: Options, user: string): Promise<number> {
       user,
       "Name an application's account. npx holdfast passwords change rotates holdfast's own.",
     );
+  if (given.force === true && given.discardOld !== true)
+    throw new UsageError('--force applies only together with --discard-old.');
   const options = installationOf(given);
   using adapters = await adaptersOf(options);
   const shard =
