@@ -589,7 +589,7 @@ metadata:
 apiVersion: v1
 data:
   settings: "{}"
-  version: 0.6.0
+  version: 0.7.0
 kind: ConfigMap
 metadata:
   labels:

@@ -11,7 +11,7 @@ keywords:
   - kubernetes
   - operator
   - cdk8s
-version: 0.6.0
-appVersion: 0.6.0
+version: 0.7.0
+appVersion: 0.7.0
 annotations:
   holdfast/image: holdfast:dev
