@@ -271,10 +271,10 @@ slowTest(
     await untilCopied('database-blog', rotated);
 
     assert.match((await own.start('account', 'drop', 'blog', '-y').ended).stderr, /declare it/);
-    await holdfast(own, 'database', 'create', 'shop', '--user', 'spare', '--copy-to', app);
+    await holdfast(own, 'database', 'create', 'blog', '--user', 'spare', '--copy-to', app);
     await logIn(secretIn(app, 'account-spare')['url']);
     await holdfast(own, 'account', 'drop', 'spare', '--yes');
-    assert.doesNotMatch(kubectl(['get', 'secrets', '--all-namespaces']), /account-spare/);
+    assert.doesNotMatch(kubectl(['get', 'secrets', '--all-namespaces']).out, /account-spare/);
 
     await own.change('gateway.service=ClusterIP');
     assert.equal((await own.get('services', 'gateway')).spec.type, 'ClusterIP');
