@@ -9,11 +9,13 @@ import { SessionEnded } from '../errors.ts';
 import { isReplaced, runOn } from '../members/primary.ts';
 import { BARRIER_TABLE, OPENED, RECORD_EPOCH, WITHDRAW } from '../procedures/barrier.ts';
 
-/**
- * The longest time that new statements wait after a failover for all gateways to replay their open
- * transactions.
- */
+/** How long new statements wait after a failover for slow replays of open transactions. */
 const DEADLINE_MS = 10_000;
+/**
+ * Past DEADLINE_MS, the wait continues while one replay after another finishes, as with many
+ * transactions on little CPU. It then ends after this time, or after half of the hold timeout.
+ */
+const EXTENDED_MS = 30_000;
 /**
  * If transaction replay makes no progress for this long, new statements are admitted without
  * waiting for DEADLINE_MS. This is also the longest wait for another gateway that has not connected
@@ -71,6 +73,7 @@ export class ReplayBarrier {
   #joinedEpoch = -1;
   #round: Promise<void> = Promise.resolve();
   #advancedAt = 0;
+  #regainedAt = -Infinity;
 
   constructor(options: Options, sessions: Replayers) {
     this.#options = options;
@@ -124,8 +127,12 @@ export class ReplayBarrier {
     this.#advancedAt = performance.now();
   }
 
-  /** Whether it is certain that no gateway has admitted a statement in an epoch after `epoch`. */
+  /**
+   * Whether it is certain that no gateway has admitted a statement in an epoch after `epoch`. A
+   * replay calls this when it has regained its locks.
+   */
   async isClosedSince(epoch: number, primary: Primary): Promise<boolean> {
+    this.#regainedAt = performance.now();
     const endsAt = performance.now() + DEADLINE_MS;
     while (this.#openEpoch <= epoch && performance.now() < endsAt) {
       const rows = await this.#read(primary).catch(() => undefined);
@@ -134,6 +141,10 @@ export class ReplayBarrier {
       await sleep(RETRY_MS);
     }
     return false;
+  }
+
+  get #longestMs(): number {
+    return Math.max(DEADLINE_MS, Math.min(EXTENDED_MS, this.#options.holdMs() / 2));
   }
 
   #join(primary: Primary): Promise<void> {
@@ -149,7 +160,12 @@ export class ReplayBarrier {
     const { epoch } = primary;
     const beganAt = performance.now();
     this.advanced();
-    const endsAt = (): number => Math.min(beganAt + DEADLINE_MS, this.#advancedAt + STALL_MS);
+    const endsAt = (): number =>
+      Math.min(
+        Math.max(beganAt + DEADLINE_MS, this.#regainedAt + STALL_MS),
+        this.#advancedAt + STALL_MS,
+        beganAt + this.#longestMs,
+      );
     const isCurrent = (): boolean => this.#joinedEpoch === epoch && !isReplaced(topology, epoch);
     while (isCurrent() && this.#sessions.mustReplayIn(epoch) && performance.now() < endsAt())
       await sleep(POLL_MS);
@@ -179,7 +195,7 @@ export class ReplayBarrier {
       row.gateway !== OPENED &&
       row.epoch >= opened &&
       row.epoch < epoch &&
-      elapsedMs < (row.isPresent === 1 ? DEADLINE_MS : STALL_MS);
+      elapsedMs < (row.isPresent === 1 ? this.#longestMs : STALL_MS);
     const isEnrolled = rows.some((row) => row.gateway === index && row.epoch === epoch);
     if (opened === epoch) {
       // Wait only briefly for this gateway's row to be written to the barrier table. A dump tool

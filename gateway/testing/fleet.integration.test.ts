@@ -270,3 +270,23 @@ for (const count of [6, 60])
       }
     },
   );
+
+slowTest(
+  'no gateway admits new statements after ten seconds while replays still finish one after another',
+  OPTIONS,
+  async () => {
+    const count = 13;
+    const table = 'CREATE TABLE paced (id INT PRIMARY KEY AUTO_INCREMENT, n INT)';
+    await run(await bed.connectTo(1), table, `INSERT INTO paced VALUES ${'(),'.repeat(count)} ()`);
+    const workers = await times(count, async () => run(await bed.connectTo(0), 'BEGIN'));
+    await Promise.all(
+      workers.map(async (one, index) => {
+        // The slowest statement is first in the replay order, so the others soon run concurrently.
+        await sleep(50 * index);
+        await one.query(`UPDATE paced SET n = SLEEP(${count - index}) WHERE id = ${index + 1}`);
+      }),
+    );
+    await bed.fail('SIGKILL');
+    assert.deepEqual(await outcomesOf(workers, 'COMMIT'), OK);
+  },
+);
