@@ -132,11 +132,14 @@ export class ReplayBarrier {
    * replay calls this when it has regained its locks.
    */
   async isClosedSince(epoch: number, primary: Primary): Promise<boolean> {
-    this.#regainedAt = performance.now();
     const endsAt = performance.now() + DEADLINE_MS;
     while (this.#openEpoch <= epoch && performance.now() < endsAt) {
       const rows = await this.#read(primary).catch(() => undefined);
-      if (rows !== undefined) return openedIn(rows) <= epoch;
+      if (rows !== undefined) {
+        if (openedIn(rows) > epoch) break;
+        this.#regainedAt = performance.now();
+        return true;
+      }
       if (isReplaced(this.#options.topology, primary.epoch)) break;
       await sleep(RETRY_MS);
     }

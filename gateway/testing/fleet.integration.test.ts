@@ -286,7 +286,10 @@ slowTest(
         await one.query(`UPDATE paced SET n = SLEEP(${count - index}) WHERE id = ${index + 1}`);
       }),
     );
+    const insert = 'INSERT INTO paced VALUES ()';
+    const held = await run(await bed.connectTo(1), 'SET wait_timeout = 8', 'BEGIN', insert);
     await bed.fail('SIGKILL');
-    assert.deepEqual(await outcomesOf(workers, 'COMMIT'), OK);
+    // The barrier holds this COMMIT for longer than the session may be idle.
+    assert.deepEqual(await outcomesOf([...workers, held], 'COMMIT'), OK);
   },
 );

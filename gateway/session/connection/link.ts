@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Primary } from '../../../common/mysql-client/topology/topology.ts';
 import { ConnectionLost, SessionEnded } from '../../errors.ts';
 import type { Backend } from '../../members/backend.ts';
@@ -103,6 +104,24 @@ export class Link {
     while (this.proof !== undefined) if (!(await this.proof)) throw new ConnectionLost();
   }
 
+  /**
+   * Waits for `held`, and meanwhile sends a command every `everyMs`, so that MySQL does not count
+   * the wait as idle time. A connection that fails is left closed.
+   */
+  async keepAliveUntil(held: Promise<void>, everyMs: number): Promise<void> {
+    const { backend } = this;
+    const over = new AbortController();
+    const { signal } = over;
+    const repeat = async (): Promise<void> => {
+      while (!signal.aborted && !backend.isClosed && !backend.hasUnread) {
+        backend.send([STATISTICS]);
+        this.#checkServing(await readResponse(backend, { type: COM.statistics, status: 0 }));
+        await sleep(everyMs, undefined, { signal }).catch(() => undefined);
+      }
+    };
+    await Promise.all([held.finally(() => over.abort()), repeat().catch(() => backend.destroy())]);
+  }
+
   /** Records a switch to another GTID tag. */
   countUnder(commits: CommitCount): void {
     if (this.commits.hasGrown) this.earlierCommits = this.commits;
@@ -186,8 +205,13 @@ export class Link {
     throw new SessionEnded(`a statement of the gateway ended with ${errno ?? 'an unexpected OK'}`);
   }
 
-  #confirmed(response: Response, { status, tracked, reports, error }: Response): Response {
+  #checkServing({ error }: Response): void {
     if (error !== undefined && error.errno !== ERRNO.mustChangePassword) this.#fail();
+  }
+
+  #confirmed(response: Response, followUp: Response): Response {
+    this.#checkServing(followUp);
+    const { status, tracked, reports } = followUp;
     response.status = status;
     addTracked(response.tracked, tracked);
     for (const { changes } of reports) response.reports.push({ okAt: undefined, changes });

@@ -320,10 +320,13 @@ export class RecoveryCoordinator {
   }
 
   #barrierFor(command: Command): Promise<void> | undefined {
-    const { barrier } = this.#context;
+    const { barrier, holdMs } = this.#context;
     const { primary } = this.link;
     if (barrier.isOpen(primary.epoch) || this.connector.identity.isReadOnly) return undefined;
-    return this.#isNewWork(command) ? barrier.wait(primary) : undefined;
+    if (!this.#isNewWork(command)) return undefined;
+    const opened = barrier.wait(primary);
+    const halfTimeoutMs = this.recorder.state.waitTimeoutSeconds * 500;
+    return halfTimeoutMs > holdMs ? opened : this.link.keepAliveUntil(opened, halfTimeoutMs);
   }
 
   /**
