@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { throttlesHeavyWriters } from './heavy-writers.ts';
@@ -239,6 +240,36 @@ test('a failover closes a session only if it still holds state that cannot be re
       await sent;
       for (const one of [committing, waiting]) assert.equal(await value(one, 'SELECT @count'), 1);
     },
+  );
+});
+
+test('writes that a read-only primary refuses take effect once on its successor', async () => {
+  const reader = await session('CREATE TABLE refused (n INT)', 'INSERT INTO refused VALUES (0)');
+  const insert = (n: number): string => `INSERT INTO refused VALUES (${n})`;
+  const [single, open, committing, altering, late] = await Promise.all([
+    session(),
+    session('BEGIN', insert(2)),
+    session('BEGIN', insert(4)),
+    session(),
+    session(),
+  ]);
+  using operator = await (await bed.primary()).connect('operator');
+  // This write is refused only when it commits.
+  const slow = outcomeOf(late.query('INSERT INTO refused VALUES (5 + SLEEP(0.1))'));
+  await operator.query('SET GLOBAL super_read_only = ON');
+  const outcomes = Promise.all([
+    slow,
+    outcomeOf(single.query(insert(1))),
+    outcomeOf(run(open, insert(3), 'COMMIT')),
+    outcomeOf(committing.query('COMMIT')),
+    outcomeOf(altering.query('CREATE TABLE refused_too (n INT)')),
+  ]);
+  await sleep(200);
+  await bed.fail('SIGKILL');
+  assert.deepEqual(new Set(await outcomes), new Set(['ok']));
+  assert.equal(
+    await value(reader, 'SELECT GROUP_CONCAT(n ORDER BY n) FROM refused'),
+    '0,1,2,3,4,5',
   );
 });
 

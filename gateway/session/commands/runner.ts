@@ -200,6 +200,7 @@ export class Runner {
       before: recorder.beforeEnd(),
       confirm: commits ? 'pipelined' : undefined,
     });
+    if (end.error !== undefined) await this.#doubt.awaitWritable(link, end);
     if (end.status & STATUS.inTransaction)
       throw new SessionEnded('a wrapped statement did not end');
     if (!this.#isAcknowledged(end)) await this.#confirmMember(link);
@@ -241,8 +242,9 @@ export class Runner {
     response: Response,
     elapsedMs: number,
   ): Promise<void> | undefined {
-    const canRunAgain = this.inFlight === 'statement';
-    return canRunAgain ? this.#doubt.resolve(link, command, response, elapsedMs) : undefined;
+    const writable = this.#doubt.awaitWritable(link, response);
+    if (writable !== undefined || this.inFlight !== 'statement') return writable;
+    return this.#doubt.resolve(link, command, response, elapsedMs);
   }
 
   /** Offers a read for warming the replicas. */

@@ -9,7 +9,7 @@ import type { Context } from '../context.ts';
 import type { SessionState } from '../state/state.ts';
 
 /**
- * How long to wait for a failover after a statement fails with a disk-full error. The operator
+ * How long to wait for a failover after an error that announces one. With a full disk, the operator
  * replaces the primary only once binary log writes also run out of space, and takes about 3 s from
  * then.
  */
@@ -44,6 +44,18 @@ export class Doubt {
     if (!link.entry.isWriter) return undefined;
     if (this.#maySucceedElsewhere(command, response)) return this.#awaitFailover(link, response);
     return this.#mayHaveOvertaken(response, elapsedMs) ? this.#ruleOutClosing(link) : undefined;
+  }
+
+  /**
+   * Holds back the error of a read-only primary, whatever the command was: a switchover may set
+   * `super_read_only` before it closes the connections.
+   * @returns the same as {@link resolve}
+   */
+  awaitWritable(link: Link, response: Response): Promise<void> | undefined {
+    const { error } = response;
+    // Other options, such as secure_file_priv, cause the same error number.
+    const isReadOnly = error?.errno === ERRNO.readOnly && error.message.includes('-read-only');
+    return isReadOnly && link.entry.isWriter ? this.#awaitFailover(link, response) : undefined;
   }
 
   /** Whether a write failed because the disk is full, in a session that can move. */
