@@ -31,6 +31,8 @@ data:
     temptable_max_ram = 16M
     max_connections = 1400
     max_prepared_stmt_count = 28000
+    temptable_max_mmap = 2424M
+    loose_temptable_use_mmap = ON
     thread_cache_size = 32
     replica_parallel_workers = 16
     table_open_cache = 400
@@ -151,7 +153,7 @@ data:
     loose_performance_schema_max_prepared_statements_instances = 0
     loose_performance_schema_max_program_instances = 0
     # The operator compares the variables of members that have started with the same configuration.
-    report_user = configuration-b5dfc42c3630
+    report_user = configuration-9d5778198d57
     slow_query_log_file = "/tmp/slow.log"
     !include /run/mysqld/options.cnf
   mysql-client.sh: (charts-ts/scripts)

@@ -67,6 +67,16 @@ test('an account without SUPER can create functions and triggers', async () => {
   assert.equal(await value(app, 'SELECT cents FROM price'), 42);
 });
 
+test('a recursive CTE works while 100 idle sessions have used an internal temporary table', async (t) => {
+  for (let count = 0; count < 100; count += 1) {
+    const idle = await bed.connect();
+    t.after(() => idle.destroy());
+    await idle.query('SELECT 1 UNION SELECT 2');
+  }
+  const numbers = 'WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 9)';
+  assert.equal(await value(await bed.connect(), `${numbers} SELECT COUNT(*) FROM n`), 9);
+});
+
 test('a REPLACE of a parent row triggers the same ON DELETE actions on the primary and the replicas', async () => {
   const app = await bed.connect({ multipleStatements: true });
   const child = (name: string, action: string, parent: number): string =>

@@ -96,6 +96,7 @@ test('mysql.config can override only an allowed subset of the options that holdf
     table_open_cache_instances innodb_log_buffer_size innodb_redo_log_capacity
     innodb_use_native_aio innodb_read_io_threads innodb_write_io_threads innodb_page_cleaners
     innodb_purge_threads innodb_buffer_pool_instances key_buffer_size temptable_max_ram
+    temptable_max_mmap loose_temptable_use_mmap
     replica_parallel_workers innodb_log_writer_threads innodb_rollback_segments innodb_buffer_pool_dump_pct`
       .split(/\s+/)
       .toSorted(),

@@ -43,6 +43,7 @@ const SESSION = { mebibytes: 1.5, statements: 20 };
  */
 const CONNECTIONS = { least: 300, most: 10_000 };
 const STOCK_PREPARED_STATEMENTS = 16_382;
+const STOCK_TEMPTABLE_MIB = 1024;
 
 /**
  * Sizes the connection limits so that sessions use half of the available memory, leaving the rest
@@ -53,8 +54,13 @@ function connectionOptions(availableMiB: number, webProcesses: number): string {
   // The limit rises only once per 40 Koa processes, because changing it restarts the members.
   const forKoa = CONNECTIONS.least * Math.ceil(webProcesses / 40);
   const connections = Math.max(forKoa, Math.min(CONNECTIONS.most, CONNECTIONS.least + further));
+  // A session keeps 1 MiB of TempTable's memory once it has used an internal temporary table. When
+  // none is left, MySQL fails each materialized CTE with error 1146. Mapped files take the overflow,
+  // because the kernel can reclaim their pages. Only MySQL 8.4 has temptable_use_mmap.
   return `max_connections = ${connections}
-max_prepared_stmt_count = ${Math.max(STOCK_PREPARED_STATEMENTS, SESSION.statements * connections)}`;
+max_prepared_stmt_count = ${Math.max(STOCK_PREPARED_STATEMENTS, SESSION.statements * connections)}
+temptable_max_mmap = ${STOCK_TEMPTABLE_MIB + connections}M
+loose_temptable_use_mmap = ON`;
 }
 
 /**
