@@ -4,6 +4,7 @@ import type { Connection, ResultSetHeader } from 'mysql2/promise';
 import { EPOCH_TABLE } from '../../common/names.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { SHOP } from '../../testing/harness/gateway.ts';
+import { slowTest } from '../../testing/tiers.ts';
 import { Backend } from '../members/backend.ts';
 import { TAG_MARK } from '../procedures/marks.ts';
 import { ENTER } from '../procedures/sessions.ts';
@@ -434,6 +435,28 @@ test('while a replica is down, the row order of a keyless table is compared on t
   assert.deepEqual(await rows(connection, 'SELECT n FROM degraded ORDER BY id'), [[1], [2]]);
   bed.cluster.down.delete(replica.name);
 });
+
+slowTest(
+  'read-only sessions survive the promotion of a replica that they have filled',
+  { timeout: 600_000 },
+  async (t) => {
+    const primary = await bed.primary();
+    const replicas = bed.cluster.members.filter((one) => one !== primary);
+    const readers: Connection[] = await times(100, () => bed.connect({ port: bed.readPort }));
+    t.after(() => readers.forEach((one) => one.destroy()));
+    for (const reader of readers)
+      await waitFor('a replica', async () => (await value(reader, 'SELECT @@read_only')) === 1);
+    const admins = await Promise.all(replicas.map((one) => one.connect('operator')));
+    const limit = (to: string) =>
+      Promise.all(admins.map((one) => one.query(`SET GLOBAL max_connections = ${to}`)));
+    const usual = String(await value(admins[0], 'SELECT @@max_connections'));
+    await limit('30');
+    await bed.switchover();
+    await limit(usual);
+    const outcomes = await Promise.all(readers.map((one) => outcomeOf(one.query('DO 1'))));
+    assert.deepEqual(new Set(outcomes), new Set(['ok']));
+  },
+);
 
 test('when a replica is promoted, its existing read-only sessions do not cause max_connections errors for any client', async () => {
   await bed.primary();

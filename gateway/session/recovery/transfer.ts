@@ -16,6 +16,7 @@ import { haveSameVariables } from '../state/inventory.ts';
 import { AbortedTransaction } from '../transaction/aborted.ts';
 import { beyond } from '../transaction/commit-count.ts';
 import type { Recorder } from '../transaction/recorder.ts';
+import { wasClosedInPromotion } from './promotion.ts';
 import { isOrdered, Replay } from './replay.ts';
 import {
   checkUntagged,
@@ -192,9 +193,12 @@ export class SessionTransfer {
    * eviction, the transaction or statement is aborted, because a replay would take its locks again.
    * @throws SessionEnded after any other KILL, or `wait_timeout`
    */
-  async #acceptClose({ backend, started }: Link): Promise<void> {
-    if (!(await wasEvicted(this.#connector.context.topology, backend)))
+  async #acceptClose(link: Link): Promise<void> {
+    const { backend, started } = link;
+    if (!(await wasEvicted(this.#connector.context.topology, backend))) {
+      if (await wasClosedInPromotion(this.#connector, link)) return;
       throw new SessionEnded('its member has closed the connection', 'member_closed');
+    }
     const { state, log } = this.#recorder;
     const running = this.#runner.inFlight === 'nothing' ? undefined : started;
     if (log.state === 'none' && (running?.reach ?? 'nothing') === 'nothing') return;
