@@ -176,12 +176,15 @@ test('if a write gets a table-full error and the primary then fails, the gateway
       IF NEW.id > 1 AND @@server_uuid = '${uuid}' THEN SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1114; END IF`,
   );
   const inTransaction = await session('BEGIN', 'INSERT INTO crate VALUES (1)');
+  const impatient = await session();
   const writes = Promise.all([
     outcomes(alone, ['INSERT INTO crate VALUES (2)']),
     outcomes(inTransaction, ['INSERT INTO crate VALUES (3)', 'COMMIT']),
+    // This session waits for longer than it may be idle.
+    outcomes(impatient, ['SET wait_timeout = 2', 'INSERT INTO crate VALUES (4)']),
   ]);
-  await sleep(500);
+  await sleep(3000);
   await bed.fail('SIGKILL');
-  assert.deepEqual(await writes, [['ok'], ['ok', 'ok']]);
-  assert.equal((await rows(alone, 'TABLE crate')).length, 3);
+  assert.deepEqual(await writes, [['ok'], ['ok', 'ok'], ['ok', 'ok']]);
+  assert.equal((await rows(alone, 'TABLE crate')).length, 4);
 });

@@ -105,10 +105,16 @@ export class Link {
   }
 
   /**
-   * Waits for `held`, and meanwhile sends a command every `everyMs`, so that MySQL does not count
-   * the wait as idle time. A connection that fails is left closed.
+   * Waits for `held`, which takes at most `longestMs`. If MySQL could close the connection as idle
+   * in that time, sends a command now and then. A connection that fails is left closed.
    */
-  async keepAliveUntil(held: Promise<void>, everyMs: number): Promise<void> {
+  async keepAliveUntil(
+    held: Promise<void>,
+    waitTimeoutSeconds: number,
+    longestMs: number,
+  ): Promise<void> {
+    const everyMs = waitTimeoutSeconds * 500;
+    if (everyMs > longestMs) return held;
     const { backend } = this;
     const over = new AbortController();
     const { signal } = over;

@@ -324,9 +324,8 @@ export class RecoveryCoordinator {
     const { primary } = this.link;
     if (barrier.isOpen(primary.epoch) || this.connector.identity.isReadOnly) return undefined;
     if (!this.#isNewWork(command)) return undefined;
-    const opened = barrier.wait(primary);
-    const halfTimeoutMs = this.recorder.state.waitTimeoutSeconds * 500;
-    return halfTimeoutMs > holdMs ? opened : this.link.keepAliveUntil(opened, halfTimeoutMs);
+    const { waitTimeoutSeconds } = this.recorder.state;
+    return this.link.keepAliveUntil(barrier.wait(primary), waitTimeoutSeconds, holdMs);
   }
 
   /**

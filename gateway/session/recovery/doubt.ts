@@ -20,6 +20,12 @@ const WAITED_MS = 50;
 
 const FULL = new Set<number | undefined>([ERRNO.diskFull, ERRNO.tableFull]);
 
+/** Resolves when the connection is closed, or after {@link FAILOVER_MS}. */
+async function awaitClose({ backend }: Link): Promise<void> {
+  const endsAt = performance.now() + FAILOVER_MS;
+  while (!backend.isClosed && performance.now() < endsAt) await sleep(POLL_MS);
+}
+
 /** Holds back the responses that a primary gives only because it is about to be replaced. */
 export class Doubt {
   readonly #context: Pick<Context, 'switchover' | 'topology'>;
@@ -76,10 +82,8 @@ export class Doubt {
   }
 
   async #awaitFailover(link: Link, response: Response): Promise<void> {
-    for (const endsAt = performance.now() + FAILOVER_MS; performance.now() < endsAt;) {
-      await sleep(POLL_MS);
-      if (link.backend.isClosed) throw new ConnectionLost();
-    }
+    await link.keepAliveUntil(awaitClose(link), this.#state.waitTimeoutSeconds, FAILOVER_MS);
+    if (link.backend.isClosed) throw new ConnectionLost();
     if (this.#mayHaveOvertaken(response, FAILOVER_MS)) await this.#ruleOutClosing(link);
   }
 
