@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { throttlesHeavyWriters } from './heavy-writers.ts';
-import { outcomeOf, rows, run, value } from './queries.ts';
+import { outcomeOf, rows, run, untilRunning, value } from './queries.ts';
 import { bed, watchHolds } from './shared-bed.ts';
 
 const OPTIONS = {
@@ -244,16 +244,23 @@ test('a failover closes a session only if it still holds state that cannot be re
 });
 
 test('writes that a read-only primary refuses take effect once on its successor', async () => {
-  const reader = await session('CREATE TABLE refused (n INT)', 'INSERT INTO refused VALUES (0)');
+  const reader = await session(
+    'CREATE TABLE refused (n INT)',
+    'INSERT INTO refused VALUES (0)',
+    'CREATE TABLE released (n INT PRIMARY KEY)',
+  );
   const insert = (n: number): string => `INSERT INTO refused VALUES (${n})`;
   const [single, open, committing, altering, late] = await Promise.all([
     session(),
     session('BEGIN', insert(2)),
-    session('BEGIN', insert(4)),
+    session('BEGIN', 'INSERT INTO released VALUES (1)'),
     session(),
     session(),
   ]);
   using operator = await (await bed.primary()).connect('operator');
+  const count = 'SELECT COUNT(*) FROM released FOR SHARE';
+  const seen = value(reader, count);
+  await untilRunning(single, count);
   // This write is refused only when it commits.
   const slow = outcomeOf(late.query('INSERT INTO refused VALUES (5 + SLEEP(0.1))'));
   await operator.query('SET GLOBAL super_read_only = ON');
@@ -261,16 +268,33 @@ test('writes that a read-only primary refuses take effect once on its successor'
     slow,
     outcomeOf(single.query(insert(1))),
     outcomeOf(run(open, insert(3), 'COMMIT')),
-    outcomeOf(committing.query('COMMIT')),
     outcomeOf(altering.query('CREATE TABLE refused_too (n INT)')),
   ]);
+  const commit = outcomeOf(committing.query('COMMIT'));
   await sleep(200);
   await bed.fail('SIGKILL');
   assert.deepEqual(new Set(await outcomes), new Set(['ok']));
-  assert.equal(
-    await value(reader, 'SELECT GROUP_CONCAT(n ORDER BY n) FROM refused'),
-    '0,1,2,3,4,5',
-  );
+  // A refused commit lets the reader pass, so its transaction must not be replayed.
+  assert.equal(await commit, (await seen) === 0 ? 1213 : 'ok');
+  assert.equal(await value(reader, 'SELECT GROUP_CONCAT(n ORDER BY n) FROM refused'), '0,1,2,3,5');
+});
+
+test('autocommit locking reads keep waiting for an open transaction during a forced switchover', async () => {
+  const observer = await session('CREATE TABLE outbox (id INT PRIMARY KEY)');
+  const connect = () => Promise.all(Array.from({ length: 10 }, () => session()));
+  // MySQL closes some readers before the writer, and some after it.
+  const earlier = await connect();
+  const writer = await session('BEGIN', 'INSERT INTO outbox VALUES (1)');
+  const readers = [...earlier, ...(await connect())];
+  const count = 'SELECT COUNT(*) FROM outbox FOR SHARE';
+  const counts = Promise.all(readers.map((one) => value(one, count)));
+  await waitFor('all readers to wait', async () => {
+    const running = await rows(observer, 'SHOW FULL PROCESSLIST');
+    return running.filter((row) => row.includes(count)).length === readers.length;
+  });
+  await bed.forceSwitchover();
+  await writer.query('COMMIT');
+  assert.deepEqual(new Set(await counts), new Set([1]));
 });
 
 test('a switchover waits for the release of a named lock', async () => {

@@ -64,6 +64,8 @@ export class Link {
   earlierCommits: CommitCount | undefined;
   /** The shared tag has passed to another session. No statement may run before a switch. */
   hasLostTag = false;
+  /** The member has rolled back the open transaction, and the client does not know yet. */
+  hasLostLocks = false;
   /** The cursors that are open on this connection, at the row that the client expects. */
   readonly cursors = new Set<Cursor>();
   /** The gateway, not the member, has closed the connection. */
@@ -105,16 +107,10 @@ export class Link {
   }
 
   /**
-   * Waits for `held`, which takes at most `longestMs`. If MySQL could close the connection as idle
-   * in that time, sends a command now and then. A connection that fails is left closed.
+   * Waits for `held`, and meanwhile sends a command every `everyMs`, so that MySQL does not count
+   * the wait as idle time. A connection that fails is left closed.
    */
-  async keepAliveUntil(
-    held: Promise<void>,
-    waitTimeoutSeconds: number,
-    longestMs: number,
-  ): Promise<void> {
-    const everyMs = waitTimeoutSeconds * 500;
-    if (everyMs > longestMs) return held;
+  async keepAliveUntil(held: Promise<void>, everyMs: number): Promise<void> {
     const { backend } = this;
     const over = new AbortController();
     const { signal } = over;

@@ -324,8 +324,9 @@ export class RecoveryCoordinator {
     const { primary } = this.link;
     if (barrier.isOpen(primary.epoch) || this.connector.identity.isReadOnly) return undefined;
     if (!this.#isNewWork(command)) return undefined;
-    const { waitTimeoutSeconds } = this.recorder.state;
-    return this.link.keepAliveUntil(barrier.wait(primary), waitTimeoutSeconds, holdMs);
+    const opened = barrier.wait(primary);
+    const halfTimeoutMs = this.recorder.state.waitTimeoutSeconds * 500;
+    return halfTimeoutMs > holdMs ? opened : this.link.keepAliveUntil(opened, halfTimeoutMs);
   }
 
   /**

@@ -7,6 +7,7 @@ import type { Command } from '../commands/command.ts';
 import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
 import type { SessionState } from '../state/state.ts';
+import { isOrdered } from './replay.ts';
 
 /**
  * How long to wait for a failover after an error that announces one. With a full disk, the operator
@@ -15,6 +16,8 @@ import type { SessionState } from '../state/state.ts';
  */
 const FAILOVER_MS = 8000;
 const POLL_MS = 50;
+/** Half of the shortest `wait_timeout`, which the held query itself may have set. */
+const KEEP_ALIVE_MS = 500;
 /** A statement that took at least this long may have waited for a row lock. */
 const WAITED_MS = 50;
 
@@ -48,8 +51,10 @@ export class Doubt {
     elapsedMs: number,
   ): Promise<void> | undefined {
     if (!link.entry.isWriter) return undefined;
-    if (this.#maySucceedElsewhere(command, response)) return this.#awaitFailover(link, response);
-    return this.#mayHaveOvertaken(response, elapsedMs) ? this.#ruleOutClosing(link) : undefined;
+    if (this.#maySucceedElsewhere(command, response)) return this.#awaitFailover(link);
+    return this.#mayHaveOvertaken(command, response, elapsedMs)
+      ? this.#ruleOutClosing(link)
+      : undefined;
   }
 
   /**
@@ -61,7 +66,7 @@ export class Doubt {
     const { error } = response;
     // Other options, such as secure_file_priv, cause the same error number.
     const isReadOnly = error?.errno === ERRNO.readOnly && error.message.includes('-read-only');
-    return isReadOnly && link.entry.isWriter ? this.#awaitFailover(link, response) : undefined;
+    return isReadOnly && link.entry.isWriter ? this.#awaitReadOnly(link, response) : undefined;
   }
 
   /** Whether a write failed because the disk is full, in a session that can move. */
@@ -76,15 +81,28 @@ export class Doubt {
    * closed. The statement must then run again on the new primary, after the closed session's
    * transaction has been replayed.
    */
-  #mayHaveOvertaken({ status, tracked }: Response, elapsedMs: number): boolean {
+  #mayHaveOvertaken(
+    { statement }: Command,
+    { status, tracked }: Response,
+    elapsedMs: number,
+  ): boolean {
     if (elapsedMs < WAITED_MS && this.#context.switchover.hold === undefined) return false;
-    return (status & STATUS.inTransaction) !== 0 && tracked.gtids.length === 0;
+    if (tracked.gtids.length > 0) return false;
+    if (status & STATUS.inTransaction) return true;
+    return statement !== undefined && isOrdered({ statement }, this.#state);
   }
 
-  async #awaitFailover(link: Link, response: Response): Promise<void> {
-    await link.keepAliveUntil(awaitClose(link), this.#state.waitTimeoutSeconds, FAILOVER_MS);
+  /** MySQL rolls back a transaction whose commit it refuses, and others then take its locks. */
+  async #awaitReadOnly(link: Link, { status }: Response): Promise<void> {
+    link.hasLostLocks = this.#state.isInTransaction && !(status & STATUS.inTransaction);
+    await this.#awaitFailover(link);
+    link.hasLostLocks = false;
+  }
+
+  async #awaitFailover(link: Link): Promise<void> {
+    await link.keepAliveUntil(awaitClose(link), KEEP_ALIVE_MS);
     if (link.backend.isClosed) throw new ConnectionLost();
-    if (this.#mayHaveOvertaken(response, FAILOVER_MS)) await this.#ruleOutClosing(link);
+    await this.#ruleOutClosing(link);
   }
 
   async #ruleOutClosing({ primary }: Link): Promise<void> {

@@ -57,7 +57,10 @@ async function repeat(
  * Whether a statement may take locks, and so must be replayed in its original order among all
  * transactions.
  */
-export const isOrdered = ({ statement }: LoggedCommand, state: SessionState): boolean =>
+export const isOrdered = (
+  { statement }: Pick<LoggedCommand, 'statement'>,
+  state: SessionState,
+): boolean =>
   statement.kind !== 'begin' &&
   (statement.reach === 'rows' ||
     statement.callsRoutine === true ||

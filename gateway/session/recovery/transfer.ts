@@ -142,7 +142,7 @@ export class SessionTransfer {
     const old = this.link;
     const { topology, programs, barrier } = connector.context;
     const { state, previous, clock } = this.#recorder;
-    if (this.#mayHaveLostLocksEarly(old)) this.heldEpoch = -1;
+    if (old.hasLostLocks || this.#mayHaveLostLocksEarly(old)) this.heldEpoch = -1;
     old.backend.onClose = undefined;
     old.backend.destroy();
     // Throw before reconnecting if the session must be closed whether or not its last commit
