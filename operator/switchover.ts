@@ -22,6 +22,16 @@ const ATTEMPTS = 2;
 const primaryOf = (loop: ControlLoop): string | undefined =>
   servingPrimary(loop.observe().members)?.name;
 
+/** Like {@link primaryOf}, but first polls a primary whose last response was late. */
+async function confirmedPrimary(
+  watch: Context['watch'],
+  loop: ControlLoop,
+): Promise<string | undefined> {
+  const last = lastPrimary(loop.observe().members);
+  if (last?.contact.kind === 'silent') await watch.refresh([last.name]);
+  return primaryOf(loop);
+}
+
 /**
  * Requests a switchover to the member `to`, or to any member if `to` is undefined. Waits until the
  * new primary accepts writes.
@@ -48,9 +58,7 @@ export async function runSwitchover(
   { to, check, force }: SwitchoverOptions,
 ): Promise<JsonResponse> {
   const deadline = context.clock.now() + TIMEOUT_MS;
-  const last = lastPrimary(loop.observe().members);
-  if (last?.contact.kind === 'silent') await context.watch.refresh([last.name]);
-  const before = primaryOf(loop);
+  const before = await confirmedPrimary(context.watch, loop);
   let after = before;
   for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
     check?.();
@@ -82,10 +90,13 @@ async function changePrimary(
   { to, force, deadline }: { to: string | undefined; force: boolean; deadline: number },
 ): Promise<string> {
   const withdraw = loop.requestSwitchover(to, force);
+  let reason = 'the primary responds slowly';
   try {
     while (clock.now() <= deadline) {
       await clock.sleep(POLL_MS);
       checkWriters(loop);
+      // One late poll must not hide what the switchover has been waiting for.
+      if (loop.decided?.situation !== 'suspected') reason = loop.decided?.reason ?? reason;
       const primary = primaryOf(loop);
       const isHandled = !loop.isSwitchoverPending || (primary === to && !loop.isChangePending);
       if (primary === undefined || !isHandled) continue;
@@ -100,7 +111,7 @@ async function changePrimary(
   throw new RequestError(
     'SWITCHOVER_TIMEOUT',
     `The switchover timed out after ${TIMEOUT_MS / 1000} s and was canceled: ` +
-      `${loop.decided?.reason ?? ''}. ${primaryOf(loop) ?? 'No member'} is the primary.`,
+      `${reason}. ${(await confirmedPrimary(watch, loop)) ?? 'No member'} is the primary.`,
   );
 }
 
