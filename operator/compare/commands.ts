@@ -30,6 +30,15 @@ async function awaitBriefly({ clock }: Context, isDone: () => boolean): Promise<
 }
 
 /**
+ * A member that has missed one poll cannot be compared. If that ended the wait, the switchover
+ * would time out on the same comparison.
+ */
+async function pollLateMembers({ watch }: Context): Promise<void> {
+  const late = watch.known().filter(({ contact }) => contact.kind === 'silent');
+  if (late.length > 0) await watch.refresh(late.map(({ name }) => name));
+}
+
+/**
  * Finishes the comparisons that DDL has left pending, on at least one possible successor. Otherwise a
  * switchover could replace rows that clients have seen.
  * @param to the requested successor; by default, any replica
@@ -37,6 +46,7 @@ async function awaitBriefly({ clock }: Context, isDone: () => boolean): Promise<
  */
 export async function finishPending(comparing: Comparing, to: string | undefined): Promise<void> {
   const { context, comparer, eligibility } = comparing;
+  await pollLateMembers(context);
   const { primary } = eligibility;
   if (primary === undefined || primary.name === to) return;
   await comparer.recall();
@@ -47,7 +57,10 @@ export async function finishPending(comparing: Comparing, to: string | undefined
     return successors.length === 0 || successors.some((name) => !unverified.includes(name));
   };
   if (context.comparisons.hasRebuilt) comparer.hurry('rebuilt');
-  if (await awaitBriefly(context, isDone)) return;
+  if (await awaitBriefly(context, isDone)) {
+    await pollLateMembers(context);
+    if (isDone()) return;
+  }
   const tables = context.comparisons.rebuilt.map(({ table }) => printable(table.path));
   throw new RequestError(
     'COMPARISON_PENDING',
