@@ -28,14 +28,19 @@ export function checkPrerequisites(): void {
  * Creates the large schema on a new stack. Latency is enabled last, so that the setup stays fast.
  */
 export async function applyConditions(
-  stage: Pick<Stage, 'stack' | 'signal' | 'note'>,
+  stage: Pick<Stage, 'stack' | 'own' | 'signal' | 'note'>,
   latency: Latency,
 ): Promise<void> {
-  const { stack, signal, note } = stage;
+  const { stack, own, signal, note } = stage;
   await stack.gateway();
   latency.checkLoadedBy((await stack.status()).processes);
   await withSql(stack, await primaryOf(stack, signal), (sql) => createLargeSchema(sql, stage));
   note('Waiting for the replicas to create the tables …');
   await stack.waitForHealth(APPLIED_MS, signal);
+  // The new tables count as rebuilt, and a switchover would first wait for their comparison.
+  note('Comparing the tables …');
+  const comparison = await own?.run('verify');
+  if (comparison?.code !== 0)
+    throw new Problem(`holdfast verify failed: ${comparison?.stdout}${comparison?.stderr}`);
   latency.set({ syncMs: 2, roundTripMs: 1, readMs: 1 });
 }
