@@ -46,7 +46,7 @@ async function pollLateMembers({ watch }: Context): Promise<void> {
  */
 export async function finishPending(comparing: Comparing, to: string | undefined): Promise<void> {
   const { context, comparer, eligibility } = comparing;
-  await pollLateMembers(context);
+  if (eligibility.primary === undefined) await pollLateMembers(context);
   const { primary } = eligibility;
   if (primary === undefined || primary.name === to) return;
   await comparer.recall();
@@ -58,7 +58,7 @@ export async function finishPending(comparing: Comparing, to: string | undefined
   };
   if (context.comparisons.hasRebuilt) comparer.hurry('rebuilt');
   if (await awaitBriefly(context, isDone)) {
-    await pollLateMembers(context);
+    if (context.comparisons.hasRebuilt) await pollLateMembers(context);
     if (isDone()) return;
   }
   const tables = context.comparisons.rebuilt.map(({ table }) => printable(table.path));
