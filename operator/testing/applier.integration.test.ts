@@ -174,10 +174,7 @@ async function crashAppliers(table: string, ...more: readonly string[]): Promise
   await sameEverywhere(cluster.members);
   const load = await runningLoad();
   // The first row becomes equal to the second. An applier changes it twice, and fails an assertion.
-  await primary()
-    .run('BEGIN', `UPDATE ${table} SET body = CONCAT(body, 'a')`, ...more, 'COMMIT')
-    // The commit stalls while the replicas crash, so the operator may demote and elect the primary.
-    .catch((error) => assert.equal(error.code, 'PROTOCOL_CONNECTION_LOST'));
+  await primary().run('BEGIN', `UPDATE ${table} SET body = CONCAT(body, 'a')`, ...more, 'COMMIT');
   await within(100_000, 'the re-seeds', () =>
     replicas().every(({ name }) => texts().includes(`${name} was re-seeded `)),
   );
