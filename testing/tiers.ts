@@ -9,6 +9,7 @@ export const COMMANDS = {
   property: 'npm test',
   essential: 'npm test',
   integration: '.ci/run or npm run test:integration',
+  extended: 'npm run test:extended',
   cluster: '.ci/run or npm run test:cluster',
   release: 'npm run release-check',
 } as const;
@@ -21,6 +22,25 @@ export const ESSENTIAL_FILES: readonly string[] = [
   'operator/testing/failover.integration.test.ts',
   'testing/oracle/oracle.integration.test.ts',
   'service/testing/writes.integration.test.ts',
+];
+
+/**
+ * Patterns of the integration test files that do not fit into the hour of `.ci/run` on a slow
+ * machine. `npm run test:changed` and the release check run them.
+ */
+const EXTENDED_FILES: readonly string[] = [
+  'charts-ts/monitoring/rules.*',
+  'cli/{database/account,database/password-policies,migrate/guide,restore/in-place}.*',
+  'common/servers/{mysql/members,nginx/cache,nginx/nginx}.*',
+  'dashboard/{dashboard,layout}.*',
+  'data/{backup/full/verification,import/client,import/import,reader/reader}.*',
+  'drills/main.*',
+  'gateway/testing/{keyless,maintenance}.*',
+  'operator/diagnose/status.*',
+  'packaging/install.*',
+  'platform/local/{history/history,mysql/repair,reload,stack}.*',
+  'service/{shards/shards,testing/reads,testing/your-own-resource}.*',
+  'testing/{partial/virtual-ip,stack/scale}.*',
 ];
 
 /** Patterns of the test files that only the release check loads, besides those with only `slowTest`. */
@@ -108,7 +128,8 @@ export function suiteOf(file: string): Suite {
   if (file.endsWith('.property.test.ts')) return 'property';
   if (!startsServers(file)) return 'unit';
   if (matches(file, RELEASE_FILES) || hasOnlySlowTests(file)) return 'release';
-  return file.endsWith('.cluster.test.ts') ? 'cluster' : 'integration';
+  if (file.endsWith('.cluster.test.ts')) return 'cluster';
+  return matches(file, EXTENDED_FILES) ? 'extended' : 'integration';
 }
 
 /** Node's options for the tests that start servers. */

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { ROOT } from '../../common/paths.ts';
 import { stackKeyOf } from '../../drills/stages.ts';
 import { OLDER, OLDER_CHART, PREVIOUS, type EarlierRelease } from '../releases/on-cluster.ts';
-import { suiteOf, testFiles } from '../tiers.ts';
+import { needsIdleMachine, suiteOf, testFiles } from '../tiers.ts';
 import { DRILLS, localScenarioOf } from './drills/selection.ts';
 import { levelOfFile, type Level } from './levels.ts';
 
@@ -32,7 +32,7 @@ export interface Row {
 export const placeOf = ({ name }: Row): Place => name.split('/')[0] as Place;
 
 const ALONE =
-  /cpu-shortage|saturated|replica-lagging|overload|fleet|testing\/bench|dashboard\/(dashboard|shards)/;
+  /cpu-shortage|saturated|replica-lagging|overload|fleet|testing\/bench|dashboard\/shards/;
 
 const DRILL_ROWS: readonly Row[] = DRILLS.map((variant) => {
   const { name, level, place, kind, drill } = variant;
@@ -93,14 +93,17 @@ function hasSlowTests(file: string): boolean {
   return modules.some((one) => /^import \{[^}]*\bslowTest\b/m.test(sourceOf(one)));
 }
 
+const isLeftOutOfCi = (file: string): boolean => ['extended', 'release'].includes(suiteOf(file));
+
 function rowOf(file: string): Row {
   const place = file.endsWith('.cluster.test.ts') ? 'cluster' : 'local';
+  const isWhole = isLeftOutOfCi(file);
   return {
     name: `${place}/${file.replace(/(\.integration|\.cluster)?\.test\.ts$/, '')}`,
     file,
     level: levelOfFile(file),
-    isAlone: place === 'cluster' || ALONE.test(file),
-    onlySlowTests: suiteOf(file) !== 'release',
+    isAlone: place === 'cluster' || ALONE.test(file) || (isWhole && needsIdleMachine(file)),
+    onlySlowTests: !isWhole,
   };
 }
 
@@ -108,6 +111,6 @@ export const ROWS: readonly Row[] = [
   ...NAMED,
   ...testFiles()
     .filter((file) => !NAMED.some((row) => row.file === file))
-    .filter((file) => suiteOf(file) === 'release' || hasSlowTests(file))
+    .filter((file) => isLeftOutOfCi(file) || hasSlowTests(file))
     .map(rowOf),
 ];

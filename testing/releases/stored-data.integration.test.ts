@@ -9,6 +9,7 @@ import { test, type TestContext } from 'node:test';
 import { run } from '../../common/system/run.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
+import { slowTest } from '../tiers.ts';
 import type { Installation, Steps, StoredData } from './installation.ts';
 import { checkOut, commitOf, openWorkspace, queryRestored, requiring, succeed } from './release.ts';
 import {
@@ -139,7 +140,10 @@ async function upgradeFrom(version: string, release: Release, t: TestContext): P
   }
 }
 
-for (const [version, release] of Object.entries(RELEASES))
-  test(`opens what ${version} has stored`, requiring(commitOf(version)), (t) =>
+// The first release passes through every migration, and users upgrade from the latest.
+for (const [index, [version, release]] of Object.entries(RELEASES).entries()) {
+  const declare = index === 0 || index === Object.keys(RELEASES).length - 1 ? test : slowTest;
+  void declare(`opens what ${version} has stored`, requiring(commitOf(version)), (t) =>
     upgradeFrom(version, release, t),
   );
+}

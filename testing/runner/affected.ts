@@ -64,7 +64,9 @@ export function affectedBy(changed: readonly string[], sources: Sources): Affect
       for (const user of isTest(one) ? [] : usersOf(one)) reached.add(user);
     const direct = usersOf(file);
     const own = tests.filter((test) => test.startsWith(subjectOf(file)) || direct.includes(test));
-    const hasOwnServers = own.some((test) => ['essential', 'integration'].includes(suiteOf(test)));
+    const hasOwnServers = own.some((test) =>
+      ['essential', 'integration', 'extended'].includes(suiteOf(test)),
+    );
     const isNear = (test: string): boolean =>
       !startsServers(test) || (!hasOwnServers && suiteOf(test) === 'essential');
     for (const test of own) near.add(test);
