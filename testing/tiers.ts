@@ -30,17 +30,18 @@ export const ESSENTIAL_FILES: readonly string[] = [
  */
 const EXTENDED_FILES: readonly string[] = [
   'charts-ts/monitoring/rules.*',
-  'cli/{database/account,database/password-policies,migrate/guide,restore/in-place}.*',
+  'cli/{database/account,database/password-policies,migrate/guide,readme,restore/in-place}.*',
   'common/servers/{mysql/members,nginx/cache,nginx/nginx}.*',
   'dashboard/{dashboard,layout}.*',
   'data/{backup/full/verification,import/client,import/import,reader/reader}.*',
+  'data/{migrate/copy/copy,migrate/ddl/ddl,migrate/recopy/recopy,table-restore/dump}.*',
   'drills/main.*',
-  'gateway/testing/{keyless,maintenance}.*',
-  'operator/diagnose/status.*',
+  'gateway/testing/{fleet,keyless,maintenance}.*',
+  'operator/{diagnose/status,scheduler/events,testing/healing,testing/slow,testing/takeover}.*',
   'packaging/install.*',
   'platform/local/{history/history,mysql/repair,reload,stack}.*',
   'service/{shards/shards,testing/reads,testing/your-own-resource}.*',
-  'testing/{partial/virtual-ip,stack/scale}.*',
+  'testing/{partial/virtual-ip,releases/manifests,stack/scale}.*',
 ];
 
 /** Patterns of the test files that only the release check loads, besides those with only `slowTest`. */
@@ -54,6 +55,7 @@ const RELEASE_FILES: readonly string[] = [
   'platform/kubernetes/doctor/*',
   'testing/{bench,conformance}/**',
   'testing/{alerts,compatibility,migration,release-check,suites,upgrade,workloads}/**',
+  'testing/helm/lifecycle.*',
   'testing/partial/{matrix,network,split-brain}.*',
   'testing/releases/migration.*',
   'testing/rewind/load.*',

@@ -104,7 +104,7 @@ test(
   },
 );
 
-test(
+slowTest(
   'the status, switchover, mysql, pause, resume and logs commands work on Kubernetes',
   DRILL,
   async () => {
@@ -209,7 +209,7 @@ const WRITTEN = [
 
 const PRUNE = ['--prune', '--selector=app.kubernetes.io/name=holdfast'];
 
-test(
+slowTest(
   'no variant of kubectl apply reverts changes made by the operator or the CLI',
   SETUP,
   async () => {
