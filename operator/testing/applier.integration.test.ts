@@ -8,7 +8,7 @@ import { DEADLOCK_APPLIERS } from '../../testing/fixtures/xa.ts';
 import { anotherPrimary, takeDown, waitUntilHealthy } from '../../testing/harness/cluster.ts';
 import type { TestMember } from '../../testing/harness/servers.ts';
 import { slowTest } from '../../testing/tiers.ts';
-import { rowsOn, sameEverywhere } from './load.ts';
+import { rowsOn, sameEverywhere, type Load } from './load.ts';
 import { valueOnEach } from './root.ts';
 import {
   cluster,
@@ -162,52 +162,74 @@ slowTest(
   },
 );
 
-/**
- * Commits a transaction that crashes the replicas, under load, and waits for their repair.
- * @param more further statements of that transaction
- */
-async function crashAppliers(table: string, ...more: readonly string[]): Promise<void> {
+/** Creates a table, and returns an update of it that crashes the replicas. */
+async function crashingUpdate(table: string): Promise<string> {
   await primary().run(
     `CREATE TABLE ${table} (n INT NOT NULL, body TEXT, FULLTEXT (body))`,
     `INSERT ${table} VALUES (1, 'a'), (1, 'aa')`,
   );
   await sameEverywhere(cluster.members);
-  const load = await runningLoad();
   // The first row becomes equal to the second. An applier changes it twice, and fails an assertion.
-  await primary().run('BEGIN', `UPDATE ${table} SET body = CONCAT(body, 'a')`, ...more, 'COMMIT');
+  return `UPDATE ${table} SET body = CONCAT(body, 'a')`;
+}
+
+const bodiesOf = (table: string): string => `SELECT GROUP_CONCAT(body ORDER BY body) FROM ${table}`;
+
+/** Waits for the repair of both replicas, and checks that all members have the update. */
+async function repairedAfterCrash(table: string, load: Load): Promise<void> {
   await within(100_000, 'the re-seeds', () =>
     replicas().every(({ name }) => texts().includes(`${name} was re-seeded `)),
   );
   assert.match(texts(), /cannot apply replicated transactions: mysqld exited each time/);
   await load.more();
   await nothingLost(load);
-  assert.deepEqual(
-    await valueOnEach(cluster.members, `SELECT GROUP_CONCAT(body ORDER BY body) FROM ${table}`),
-    ['aa,aaa', 'aa,aaa', 'aa,aaa'],
-  );
+  assert.deepEqual(await valueOnEach(cluster.members, bodiesOf(table)), Array(3).fill('aa,aaa'));
 }
 
 test(
   'two replicas that a transaction crashes are re-seeded in turn, under load',
   LIMIT,
   async () => {
-    await crashAppliers('holdfast.note');
+    const update = await crashingUpdate('holdfast.note');
+    const load = await runningLoad();
+    await primary().run('BEGIN', update, 'COMMIT');
+    await repairedAfterCrash('holdfast.note', load);
     assert.match(texts(), /Re-seeding[^]* was re-seeded [^]*Re-seeding[^]* was re-seeded /);
     assert.equal(countOf(/Re-seeding/), 2);
   },
 );
 
 slowTest(
-  'replicas that crash before they have the whole transaction are re-seeded',
+  'replicas that crash before they have the whole transaction are re-seeded, unless a failover drops it',
   LIMIT,
-  async () => {
+  async (t) => {
+    const table = 'holdfast.long_note';
     await primary().run('CREATE TABLE holdfast.pad (id INT PRIMARY KEY, pad VARBINARY(200))');
-    await crashAppliers(
-      'holdfast.long_note',
-      'SET cte_max_recursion_depth = 300000',
-      `INSERT holdfast.pad WITH RECURSIVE ids (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM ids WHERE id < 300000)
-      SELECT id, RANDOM_BYTES(200) FROM ids`,
-    );
+    const update = await crashingUpdate(table);
+    const load = await runningLoad();
+    let isCommitted = true;
+    try {
+      await primary().run(
+        'BEGIN',
+        update,
+        'SET cte_max_recursion_depth = 300000',
+        `INSERT holdfast.pad WITH RECURSIVE ids (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM ids WHERE id < 300000)
+        SELECT id, RANDOM_BYTES(200) FROM ids`,
+        'COMMIT',
+      );
+    } catch (error) {
+      // The commit stalls while the replicas crash, so the operator may replace the primary.
+      assert.equal(error.code, 'PROTOCOL_CONNECTION_LOST');
+      assert.match(texts(), /stalled/);
+      await waitUntilHealthy(operator, 100_000);
+      await load.more();
+      isCommitted = (await valueOnEach([primary()], bodiesOf(table)))[0] !== 'a,aa';
+      t.diagnostic(`The commit was interrupted, and ${isCommitted ? 'kept' : 'dropped'}.`);
+    }
+    if (isCommitted) await repairedAfterCrash(table, load);
+    else await nothingLost(load);
+    const counts = await valueOnEach(cluster.members, 'SELECT COUNT(*) FROM holdfast.pad');
+    assert.deepEqual(counts.map(Number), Array(3).fill(isCommitted ? 300_000 : 0));
     await primary().run('DROP TABLE holdfast.pad');
   },
 );
