@@ -140,7 +140,7 @@ async function upgradeFrom(version: string, release: Release, t: TestContext): P
   }
 }
 
-// The first release passes through every migration, and users upgrade from the latest.
+// CI has time for the oldest data directory and for the release that most users upgrade from.
 for (const [index, [version, release]] of Object.entries(RELEASES).entries()) {
   const declare = index === 0 || index === Object.keys(RELEASES).length - 1 ? test : slowTest;
   void declare(`opens what ${version} has stored`, requiring(commitOf(version)), (t) =>
