@@ -7,7 +7,7 @@ import { adoptClone } from './adopt-clone.ts';
 import { declareGtids, giveUpForGap, holdIfNeeded, releaseHold } from './hold.ts';
 import { rejoin } from './rejoin.ts';
 import { purgeRelayLog, reroute } from './reroute.ts';
-import type { MemberTask } from './reseed.ts';
+import { MustWaitError, type MemberTask } from './reseed.ts';
 import { killIfHung } from './rewind.ts';
 
 /** Backoff after the first failure, ms. It doubles with each failure, up to the maximum. */
@@ -32,6 +32,8 @@ interface Running {
 /** The results of a member's recent repairs, which determine its backoff. */
 interface Past {
   readonly failures: number;
+  /** How many of the failures were waits for a safe re-seed. A successful repair forgives those. */
+  readonly waits: number;
   readonly failedAt: number;
   /** Why the last repair failed; undefined when it succeeded. */
   readonly problem: string | undefined;
@@ -41,6 +43,7 @@ interface Past {
 
 const NO_PAST: Past = {
   failures: 0,
+  waits: 0,
   failedAt: -Infinity,
   problem: undefined,
   notBefore: -Infinity,
@@ -134,7 +137,7 @@ export class Repairs {
       await work(forTask(this.#context, signal), { member, signal, report });
       this.#succeeded(member);
     } catch (error) {
-      if (!signal.aborted) this.#failed(member, (error as Error).message);
+      if (!signal.aborted) this.#failed(member, error as Error);
     }
   }
 
@@ -185,23 +188,27 @@ export class Repairs {
   #succeeded(member: string): void {
     const now = this.#context.clock.now();
     const past = this.#past.get(member) ?? NO_PAST;
-    const failures = now - past.failedAt > FORGET_MS ? 0 : past.failures;
+    const failures = now - past.failedAt > FORGET_MS ? 0 : past.failures - past.waits;
     this.#past.set(member, {
       ...past,
       failures,
+      waits: 0,
       problem: undefined,
       notBefore: now + FIRST_PAUSE_MS,
     });
   }
 
-  #failed(member: string, problem: string): void {
+  #failed(member: string, error: Error): void {
     const { clock, journal, platform } = this.#context;
     const now = clock.now();
-    const failures = (this.#past.get(member) ?? NO_PAST).failures + 1;
+    const past = this.#past.get(member) ?? NO_PAST;
+    const failures = past.failures + 1;
+    const waits = past.waits + Number(error instanceof MustWaitError);
+    const problem = error.message;
     const backoffMs = Math.min(FIRST_PAUSE_MS * 2 ** (failures - 1), LONGEST_PAUSE_MS);
     const index = platform.members.findIndex(({ name }) => name === member);
     const pauseMs = backoffMs - (backoffMs < STAGGER.fromMs ? 0 : index * STAGGER.byMs);
-    this.#past.set(member, { failures, failedAt: now, problem, notBefore: now + pauseMs });
+    this.#past.set(member, { failures, waits, failedAt: now, problem, notBefore: now + pauseMs });
     journal.warn(
       'REPAIR_POSTPONED',
       `The repair of ${member} is postponed: ${problem}. Next attempt in ${pauseMs} ms`,

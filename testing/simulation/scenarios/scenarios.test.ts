@@ -76,3 +76,27 @@ test('a failover satisfies a pending switchover request, so the primary changes 
   );
   assert.equal(opened.length, 2, `at the start, and when the primary froze: ${opened.join(', ')}`);
 });
+
+test("a replica's earlier wait for a re-seed does not delay its next repair", async () => {
+  const crashesAt = 24_000;
+  const crashes = [1, 2].map((target) =>
+    fault({ at: crashesAt, kind: 'applier-crashes', target, forMs: 1 }),
+  );
+  const longWait = [
+    fault({ at: 4000, kind: 'kill', target: 2, forMs: 14_000 }),
+    fault({ at: 5000, kind: 'applier-deadlocks', target: 1, forMs: 1 }),
+  ];
+  async function repairMs(faults): Promise<number> {
+    const reseeds: number[] = [];
+    const { violation } = await outside(() =>
+      run(scheduleOf(faults), (at, _, what) => {
+        if (at > crashesAt && what.includes(' was re-seeded ')) reseeds.push(at - crashesAt);
+      }),
+    );
+    assert.equal(violation, undefined);
+    assert.equal(reseeds.length, 2);
+    return Math.max(...reseeds);
+  }
+  const [alone, afterWait] = [await repairMs(crashes), await repairMs([...longWait, ...crashes])];
+  assert.ok(afterWait < 2 * alone, `${afterWait} ms after the wait, and ${alone} ms without it`);
+});
