@@ -24,6 +24,10 @@ export const backupCatalog: StoredData = ({ released, today, archived }) => ({
   },
 });
 
+/** Fields that a report has only while something is starting, slow or short of space. */
+const MOMENTARY =
+  /\.(?:problems\[\]|blockers\[\]|applying|usage|warning)\.|\.(?:isWarning|problem|decision\.remedy)$/;
+
 /** The JSON reports that scripts read. Today's have every field of the release's. */
 export const jsonReports: StoredData = ({ released, today }) => {
   let before: string;
@@ -37,9 +41,8 @@ export const jsonReports: StoredData = ({ released, today }) => {
     afterBackup: async () => (before = await reportsOf(released)),
     async afterUpgrade() {
       const missing = missingFields(before, await reportsOf(today));
-      // This list has items only while a process is starting or slow.
       assert.deepEqual(
-        missing.filter((field) => !field.startsWith('status.problems[].')),
+        missing.filter((field) => !MOMENTARY.test(field)),
         [],
       );
     },
