@@ -31,6 +31,15 @@ test('a job that fails or is killed does not pass, and its output comes last', a
   assert.match(output, /Failures:.*the cause.*1 passed, 2 failed\.$/s);
 });
 
+test("one job's long output does not push another's error out of the last lines", async () => {
+  const failing = (message) => `const { test } = require('node:test');
+    for (let n = 0; n < 20; n += 1) test('t', () => assert.fail('${message} ' + n))`;
+  const { output } = await run({ a: failing('alpha'), b: failing('beta') });
+  const end = output.split('\n').slice(-40).join('\n');
+  assert.match(end, /alpha 0/);
+  assert.match(end, /beta 0/);
+});
+
 test('with bail, the first failure ends the other jobs', async () => {
   const { output } = await run({ a: HANGS, b: HANGS, c: FAILS, d: '0' }, { bail: true });
   assert.match(output, /0 passed, 1 failed, 3 not run\.$/);

@@ -15,12 +15,14 @@ export interface Options {
 }
 
 const FAILURE_CHARS = 12_000;
+/** The first lines of the first error in the spec reporter's summary. */
+const FIRST_ERROR = /(?<=failing tests:\n\n)(?:.*\n){1,16}/;
 /** A test that the spec reporter shows as skipped, unless it is only slow. */
 const SKIPPED = /﹣ (?!.*# slow: ).*/g;
 
 /**
- * Runs jobs, and prints a line for each. Prints a failure at once and again at the end, because CI
- * may keep only the end of the output.
+ * Runs jobs, and prints a line for each. Prints a failure at once and again at the end, followed by
+ * the first error of each, because CI may keep only the end of the output.
  * @returns the usage of the jobs that passed, by name
  */
 export async function execute(
@@ -29,6 +31,7 @@ export async function execute(
 ): Promise<ReadonlyMap<string, Usage>> {
   const passed = new Map<string, Usage>();
   const failures: string[] = [];
+  const firstErrors: string[] = [];
   const bailed = new AbortController();
   const stopped = AbortSignal.any([signal, bailed.signal]);
   const env = {
@@ -59,11 +62,13 @@ export async function execute(
     }
     const failure = `✖ ${line}\n${output.slice(-FAILURE_CHARS)}\nWhole output: ${log}\n`;
     failures.push(failure);
+    firstErrors.push(FIRST_ERROR.exec(output)?.[0] ?? `${name}\n`);
     if (bail) bailed.abort();
     else print(failure);
   });
 
   if (failures.length > 0) print(`\nFailures:\n\n${failures.join('\n')}`);
+  if (failures.length > 1) print(`First errors:\n\n${firstErrors.join('\n')}`);
   const rest = jobs.length - passed.size - failures.length;
   print(`${passed.size} passed, ${failures.length} failed${rest > 0 ? `, ${rest} not run` : ''}.`);
   return passed;
