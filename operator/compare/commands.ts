@@ -51,14 +51,14 @@ export async function finishPending(comparing: Comparing, to: string | undefined
   if (primary === undefined || primary.name === to) return;
   await comparer.recall();
   await comparer.lister.list(primary);
-  const isDone = (): boolean => {
-    const { unverified } = context.comparisons;
-    const successors = eligibility.comparable(primary).filter((name) => name === (to ?? name));
-    return successors.length === 0 || successors.some((name) => !unverified.includes(name));
-  };
+  const successors = (): readonly string[] =>
+    eligibility.comparable(primary).filter((name) => name === (to ?? name));
+  const isVerified = (): boolean =>
+    successors().some((name) => !context.comparisons.unverified.includes(name));
+  const isDone = (): boolean => successors().length === 0 || isVerified();
   if (context.comparisons.hasRebuilt) comparer.hurry('rebuilt');
   if (await awaitBriefly(context, isDone)) {
-    if (context.comparisons.hasRebuilt) await pollLateMembers(context);
+    if (context.comparisons.hasRebuilt && !isVerified()) await pollLateMembers(context);
     if (isDone()) return;
   }
   const tables = context.comparisons.rebuilt.map(({ table }) => printable(table.path));
