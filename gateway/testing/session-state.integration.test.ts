@@ -280,21 +280,29 @@ test('writes that a read-only primary refuses take effect once on its successor'
 });
 
 test('autocommit locking reads keep waiting for an open transaction during a forced switchover', async () => {
-  const observer = await session('CREATE TABLE outbox (id INT PRIMARY KEY)');
-  const connect = () => Promise.all(Array.from({ length: 10 }, () => session()));
+  const observer = await session(
+    'CREATE TABLE outbox (id INT PRIMARY KEY)',
+    'INSERT INTO outbox VALUES (2), (3), (4)',
+  );
+  const counters = [
+    (one) => value(one, 'SELECT COUNT(*) FROM outbox FOR SHARE'),
+    // This result is streamed.
+    async (one) => (await rows(one, "SELECT REPEAT('x', 30000) FROM outbox FOR SHARE")).length,
+    async (one) => value(await run(one, 'SET @n = (SELECT COUNT(*) FROM outbox)'), 'SELECT @n'),
+  ];
+  const connect = () => Promise.all(Array.from({ length: 15 }, () => session()));
   // MySQL closes some readers before the writer, and some after it.
   const earlier = await connect();
   const writer = await session('BEGIN', 'INSERT INTO outbox VALUES (1)');
   const readers = [...earlier, ...(await connect())];
-  const count = 'SELECT COUNT(*) FROM outbox FOR SHARE';
-  const counts = Promise.all(readers.map((one) => value(one, count)));
+  const counts = Promise.all(readers.map((one, at) => counters[at % counters.length](one)));
   await waitFor('all readers to wait', async () => {
     const running = await rows(observer, 'SHOW FULL PROCESSLIST');
-    return running.filter((row) => row.includes(count)).length === readers.length;
+    return running.filter((row) => /FROM outbox/.test(row.join())).length === readers.length;
   });
   await bed.forceSwitchover();
   await writer.query('COMMIT');
-  assert.deepEqual(new Set(await counts), new Set([1]));
+  assert.deepEqual((await counts).map(Number), Array(readers.length).fill(4));
 });
 
 test('a switchover waits for the release of a named lock', async () => {

@@ -26,6 +26,12 @@ function namesTable({ head, length, words }: Outline): boolean {
 const locksRows = ({ words }: Outline): boolean =>
   words.has('update') || (words.has('share') && (words.has('for') || words.has('lock')));
 
+/** InnoDB locks the rows that a subquery of SET or DO reads, even without a locking clause. */
+const hasLockingSubquery = (outline: Outline): boolean =>
+  (outline.verb === 'set' || outline.verb === 'do') &&
+  outline.words.has('select') &&
+  namesTable(outline);
+
 function mayEnableAutocommit({ head, length, names }: Outline): boolean {
   if (length > head.length) return names.has('autocommit');
   return head.some((token, at) => {
@@ -77,6 +83,7 @@ export function reachOf(outline: Outline, form: Form): Reach {
   // Clients ignore errors from a rollback, and would wrongly assume that a new transaction is open.
   if (verb === 'rollback' && form.kind === 'other' && words.has('chain')) return 'session';
   if (LOCKING_OR_ENDING.has(verb) || (form.isQuery === true && locksRows(outline))) return 'rows';
+  if (hasLockingSubquery(outline)) return 'rows';
   if (form.kind === 'read') return namesTable(outline) ? 'tables' : 'nothing';
   return form.kind === 'set' ? reachOfSet(outline) : reachOfOther(outline, form);
 }

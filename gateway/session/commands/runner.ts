@@ -126,7 +126,7 @@ export class Runner {
       before: ends ? recorder.beforeEnd(steps.clock) : steps.clock,
       setup: steps.setup,
       confirm: confirmationOf(statement, recorder),
-      sink: this.#sink(link, state.isPlainAutocommit ? undefined : digest),
+      sink: this.#sink(link, command, beganAt, state.isPlainAutocommit ? undefined : digest),
       detail: steps.detail ?? state.tracking.detail,
     });
     const elapsedMs = performance.now() - beganAt;
@@ -243,7 +243,10 @@ export class Runner {
     elapsedMs: number,
   ): Promise<void> | undefined {
     const writable = this.#doubt.awaitWritable(link, response);
-    if (writable !== undefined || this.inFlight !== 'statement') return writable;
+    if (writable !== undefined) return writable;
+    if (this.inFlight === 'streaming' && response.tracked.gtids.length === 0)
+      return this.#doubt.resolveStream(link, command, elapsedMs);
+    if (this.inFlight !== 'statement') return undefined;
     return this.#doubt.resolve(link, command, response, elapsedMs);
   }
 
@@ -290,11 +293,13 @@ export class Runner {
       this.#recorder.state.pinTo('commits that the gateway cannot count');
   }
 
-  #sink(link: Link, digest?: Digest): Sink {
+  #sink(link: Link, command: Command, beganAt: number, digest?: Digest): Sink {
     return async (packets, reports) => {
       if (link.entry.isWriter) this.#context.guard.expect(link.primary, performance.now());
       const unconfirmed = this.#confirmMember(link);
       if (unconfirmed !== undefined) await unconfirmed;
+      if (this.inFlight === 'statement')
+        await this.#doubt.resolveStream(link, command, performance.now() - beganAt);
       this.inFlight = 'streaming';
       digest?.add(packets);
       this.#client.forward(this.#recorder.state.tracking.report(packets, reports));

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ConnectionLost } from '../../errors.ts';
 import { isClosing } from '../../members/primary.ts';
 import { ERRNO, STATUS } from '../../protocol/constants.ts';
-import type { Response } from '../../protocol/response.ts';
+import { emptyResponse, type Response } from '../../protocol/response.ts';
 import type { Command } from '../commands/command.ts';
 import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
@@ -58,6 +58,16 @@ export class Doubt {
   }
 
   /**
+   * Like {@link resolve}, for a streamed response. Before its first part, the statement can still
+   * run again. After its last part, the rejection closes the session.
+   */
+  resolveStream(link: Link, command: Command, elapsedMs: number): Promise<void> | undefined {
+    // A transaction needs no such check, because its replay compares the results.
+    if (!this.#state.isPlainAutocommit) return undefined;
+    return this.resolve(link, command, emptyResponse(this.#state.status), elapsedMs);
+  }
+
+  /**
    * Holds back the error of a read-only primary, whatever the command was: a switchover may set
    * `super_read_only` before it closes the connections.
    * @returns the same as {@link resolve}
@@ -89,6 +99,8 @@ export class Doubt {
     if (elapsedMs < WAITED_MS && this.#context.switchover.hold === undefined) return false;
     if (tracked.gtids.length > 0) return false;
     if (status & STATUS.inTransaction) return true;
+    // The transaction has just been rolled back. To discard that response would revive it.
+    if (this.#state.isInTransaction) return false;
     return statement !== undefined && isOrdered({ statement }, this.#state);
   }
 
