@@ -169,6 +169,8 @@ slowTest(
       using root = await stack.connect();
       await root.query('SET div_precision_increment = 20');
       await root.query('CREATE TABLE shop.part (n INT, id DECIMAL(30,20) AS (n / 3) STORED)');
+      // The operator compares a new table by itself, and must not find the difference first.
+      await stack.output('verify');
       await root.query('INSERT INTO shop.part (n) VALUES (1)');
       const { code, stdout } = await runCli(['verify', '--data', stack.dataDir], stack.env);
       assert.equal(stdout.match(/differs from the primary in `shop`.`part`/g)?.length, 2, stdout);
