@@ -62,9 +62,10 @@ export class Doubt {
    * run again. After its last part, the rejection closes the session.
    */
   resolveStream(link: Link, command: Command, elapsedMs: number): Promise<void> | undefined {
+    const { status, isInTransaction } = this.#state;
     // A transaction needs no such check, because its replay compares the results.
-    if (!this.#state.isPlainAutocommit) return undefined;
-    return this.resolve(link, command, emptyResponse(this.#state.status), elapsedMs);
+    if (isInTransaction || !(status & STATUS.autocommit)) return undefined;
+    return this.resolve(link, command, emptyResponse(status), elapsedMs);
   }
 
   /**
