@@ -55,5 +55,9 @@ export function createAccess(config: AccessConfig, log: Logger): Access {
   const tokens = new Tokens({ file, builtIn: builtInToken(cookieSecret), log });
   void tokens.follow();
   const checkToken = authenticate(mode, tokens);
-  return { mode, guard: (ctx, next) => checkToken(ctx, () => checkHost(ctx, next)) };
+  const guard: Middleware = (ctx, next) =>
+    checkToken(ctx, async () => {
+      await checkHost(ctx, next);
+    });
+  return { mode, guard };
 }

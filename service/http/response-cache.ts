@@ -94,7 +94,7 @@ function mayBeOld(ctx: Context, page: PageRead): PageRead {
 }
 
 function send(ctx: Context, { headers, body, freshness }: PageRead, nginxTtl: NginxTtl): void {
-  ctx.set({ ...PAGE_HEADERS, ...headers });
+  ctx.set<string>({ ...PAGE_HEADERS, ...headers });
   // nginx must not cache a possibly stale response, so send it in full and without an expiry time.
   const isSure = freshness === undefined;
   const status = isSure && isKnown(ctx.get('if-none-match'), headers.etag) ? 304 : 200;
