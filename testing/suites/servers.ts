@@ -93,7 +93,7 @@ export class Servers {
   /** Runs a client against both servers concurrently, each with an empty database `test`. */
   async run<T>(client: (port: number) => Promise<T>): Promise<{ stock: T; gateway: T }> {
     const on = async (port: number): Promise<T> => {
-      const connection = await connectSql({
+      using connection = await connectSql({
         ...SHOP,
         port,
         database: '',
@@ -101,8 +101,9 @@ export class Servers {
         multipleStatements: true,
       });
       await connection.query(`SET foreign_key_checks = 0; ${RESET}`);
-      await connection.end();
-      return client(port);
+      // EXPLAIN counts deleted rows until InnoDB purges them. An open snapshot holds the purge back.
+      await connection.query('START TRANSACTION WITH CONSISTENT SNAPSHOT');
+      return await client(port);
     };
     const [stock, gateway] = await Promise.all([on(this.#stock.port), on(this.#bed.port)]);
     return { stock, gateway };
