@@ -119,7 +119,10 @@ slowTest(
       await stack.start(...set('databaseOnly=true', `gateway.tls.certificate=${file}`));
       assert.match(stack.supervisor.output(), /Warning: Clients that verify .* expired at/);
       const login = { host: '127.0.0.1', port, user: 'visitor', password: 'visitor' };
-      for (const more of [{ ssl: { rejectUnauthorized: false } }, {}]) {
+      for (const more of [
+        { ssl: { rejectUnauthorized: false } },
+        { allowPublicKeyRetrieval: true },
+      ]) {
         using session = await connectSql({ ...login, ...more });
         await session.query('DO 1');
       }
