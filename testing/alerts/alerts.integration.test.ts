@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ruleFile, type RuleFile } from '../../charts-ts/monitoring/rules.ts';
 import { dashboardQueries } from '../../charts-ts/monitoring/testing/dashboard.ts';
@@ -15,7 +14,7 @@ import { underLoad } from '../../drills/testing/under-load.ts';
 import { localScrapeConfig } from '../../platform/local/scrape-config.ts';
 import { temporaryDirectory } from '../harness/directory.ts';
 import { slowTest } from '../tiers.ts';
-import { CAUSES, type Cause } from './fixtures/causes.ts';
+import { BACKUP_ALERTS, CAUSES, type Cause } from './fixtures/causes.ts';
 import { startPrometheus, type Prometheus } from './fixtures/prometheus.ts';
 
 /**
@@ -30,7 +29,6 @@ const SPEEDUP = 30;
 const NO_FAULT_MS = 65_000;
 const WAIT = { timeoutMs: 150_000, everyMs: 500 };
 const NAMESPACE = 'drill';
-const BACKUP_ALERTS = ['HoldfastBackupFailing', 'HoldfastBackupOverdue'];
 
 const settingsOf = (values: object) =>
   resolveSettings([{ source: 'test', values }], 'local').settings;
@@ -47,14 +45,6 @@ const groupsOf = (durations: 'shipped' | 'shortened', speedup: number): RuleFile
     }),
   );
 const RULES = { groups: [...groupsOf('shipped', 1), ...groupsOf('shortened', SPEEDUP)] };
-
-test('every alert is triggered by at least one fault in these drills', () => {
-  const shipped = RULES.groups.flatMap(({ rules }) => rules.map(({ alert }) => alert));
-  assert.deepEqual(
-    new Set([...BACKUP_ALERTS, ...CAUSES.flatMap(({ fires }) => fires)]),
-    new Set(shipped),
-  );
-});
 
 /**
  * Returns the additional alerts that the test tolerates because clients really saw errors or slow
