@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../../common/paths.ts';
 import { memberDirectory } from '../../common/servers/mysql/files.ts';
 import { hasEnded, untilPrinted } from '../../drills/harness/cli.ts';
+import { connectAsRoot } from '../../drills/harness/stack.ts';
 import { waitFor } from '../../drills/harness/wait.ts';
 import { slowTest } from '../../testing/tiers.ts';
 import { startInstallation } from './testing/installation.ts';
@@ -172,25 +173,31 @@ slowTest(
   'after kill -9 at any step, the table is absent or complete, and a repeat finishes',
   LIMIT,
   async (t) => {
-    using root = await stack.connect();
+    using root = await connectAsRoot(stack.dataDir, await stack.primary(), {
+      rowsAsArray: true,
+      multipleStatements: true,
+    });
     const running =
-      "SELECT info FROM information_schema.processlist WHERE user REGEXP '^root|import|definer'";
+      "SELECT info, state FROM information_schema.processlist WHERE user REGEXP '^root|import|definer'";
     const outcomes = new Set();
     for (const step of STEPS) {
       await app.query(DROP.replace('TABLE', 'TABLE IF EXISTS'));
-      // Each commit then takes long enough to be seen.
+      // Each DDL statement waits for the lock until it was seen. Its commit outlasts the relocking.
       await root.query('SET GLOBAL binlog_group_commit_sync_delay = 100000');
+      await root.query('LOCK INSTANCE FOR BACKUP');
       const cli = stack.holdfast(...RESTORE);
       const isReached = async () => {
         const [rows] = await root.query(running);
-        return (
-          step.test(cli.output() + filesOf(cli.child.pid)) ||
-          Boolean(rows.some(([info]) => step.test(info ?? ''))) ||
-          hasEnded(cli)
-        );
+        const seen = [cli.output() + filesOf(cli.child.pid), ...rows.map(([info]) => info ?? '')];
+        if (seen.some((text) => step.test(text)) || hasEnded(cli)) return true;
+        if (rows.some(([, state]) => state === 'Waiting for backup lock') === true)
+          await root.query('UNLOCK INSTANCE; LOCK INSTANCE FOR BACKUP');
+        return false;
       };
       await waitFor(String(step), isReached, 120_000, 10);
-      assert.ok(cli.child.kill('SIGKILL'), `the restore ended before ${step}: ${cli.output()}`);
+      const wasRunning = cli.child.kill('SIGKILL');
+      await root.query('UNLOCK INSTANCE');
+      assert.ok(wasRunning, `the restore ended before ${step}: ${cli.output()}`);
       await cli.ended;
       await root.query('SET GLOBAL binlog_group_commit_sync_delay = 0');
       await waitFor(
