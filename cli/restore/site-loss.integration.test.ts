@@ -41,7 +41,8 @@ slowTest(
         BACKUP_PASSWORD,
       },
     );
-    assert.match(stdout, /^mysql:\n {2}config:\n {4}sql_mode: ANSI\n/m, stderr);
+    assert.match(stdout, /MySQL options apply.*\n {2}sql_mode = "ANSI"\n/, stderr);
+    assert.match(stdout, /had other settings.*\n\nlocal:\n {2}port: \d+\n/);
     assert.doesNotMatch(stdout, /databaseOnly|secret/);
     assert.match(stdout, /Scheduled events are held/);
 
