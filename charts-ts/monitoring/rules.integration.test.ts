@@ -94,7 +94,7 @@ const sharded = (given: object): Settings => {
 };
 const NAMESPACES = ['shop', 'shop-shard-1', 'shop-shard-2'];
 /** Matches the series and alerts of components that run only in shard 0's namespace. */
-const SHARED = /gateway|web|ApiErrors|CacheUnavailable|[Mm]igration/;
+const SHARED = /gateway|web|reader|ApiErrors|CacheUnavailable|[Mm]igration/;
 
 /** The series of three shards. The scenario applies to one shard, and the others are healthy. */
 const shardSeries = (
