@@ -9,7 +9,12 @@ import {
 } from '../../../../common/deployment/gateway-settings.ts';
 import { BUILT_IN_VARIABLE } from '../../../../common/deployment/kubernetes.ts';
 import { Problem } from '../../../../common/errors/problem.ts';
-import { keptAlive, requestSelfTest, signedVerdict } from '../../../../common/health/self-test.ts';
+import {
+  keptAlive,
+  requestSelfTest,
+  signedVerdict,
+  timedGet,
+} from '../../../../common/health/self-test.ts';
 import { endpointsText, membersText } from '../../../../common/mysql/members.ts';
 import { LOOPBACK } from '../../../../common/names.ts';
 import { CACHE_DIR, programPath, WORK_DIR } from '../../../../common/paths.ts';
@@ -109,6 +114,14 @@ const selfTestOn =
       const password = (): string => readSecrets(pathsIn(dataDir).secrets).mysql.service;
       return requestSelfTest(target, verdict && signedVerdict(verdict, password()));
     };
+  };
+
+/** Tests a program that has no self-test. It yields the CPU, so a slow response is no fault. */
+const respondsOn =
+  (port: number): HealthSpec['createTest'] =>
+  (signal) => {
+    const target = { ...keptAlive({ host: LOOPBACK, port }, signal), path: '/healthz' };
+    return () => timedGet(target).then(() => ({ canServe: true, ms: 0 }));
   };
 
 /** The process spec for a program that needs the addresses and passwords of every shard. */
@@ -220,7 +233,7 @@ export function backupSpec(parts: StackDependencies): ProcessSpec {
     // Leaves the backup process time to upload its last binary log events.
     stopTimeoutMs: 15_000,
     patience: { silentMs: 10_000, busyMs: 60_000, everyMs: 2000 },
-    health: { createTest: selfTestOn(dataDir, port), files: [join(directory, 'archive')] },
+    health: { createTest: respondsOn(port), files: [join(directory, 'archive')] },
   });
   return withRestic(spec);
 }
