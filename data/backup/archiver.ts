@@ -20,7 +20,7 @@ import {
   sectionOf,
   timeText,
 } from './repository/catalog.ts';
-import { DamagedError } from './repository/restic-errors.ts';
+import { DamagedError, FullError } from './repository/restic-errors.ts';
 import { afterCopy, expiryWarning, requestRetention } from './repository/retention-change.ts';
 import { Uploader } from './repository/uploader.ts';
 import { isWorthCopying, workLimits } from './space/limits.ts';
@@ -227,7 +227,10 @@ export class Archiver {
     // The built-in repository is on the same disk, so local copies would only take space.
     if (this.#quota !== undefined) return true;
     const { offloadBelow } = workLimits(this.#archive.catalog);
-    return isOutOfSpace(this.#copyFailure) || freeBytes(this.#options.directory) < offloadBelow;
+    // Offloading would only harm a full repository: it keeps a whole upload, with its expired binlogs.
+    const failure = this.#copyFailure;
+    const lacksRoom = isOutOfSpace(failure) && !(failure instanceof FullError);
+    return lacksRoom || freeBytes(this.#options.directory) < offloadBelow;
   }
 
   get #repositoryVolume(): VolumeView | undefined {

@@ -62,7 +62,7 @@ slowTest(
           return (backup?.restorableUntil ?? '') > now && backup?.work === null;
         };
         await waitFor('the upload', isUploaded, {
-          timeoutMs: 200_000,
+          timeoutMs: 150_000,
           everyMs: 1000,
           why: () => JSON.stringify(last),
         });

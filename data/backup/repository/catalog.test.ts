@@ -172,3 +172,13 @@ test('a backup that is listed before its binary logs restores only the latest st
   );
   assert.equal(withoutDiscarded(uploaded, { ...local, copies: [] }), undefined);
 });
+
+test('discarding a backup also expires the last uploaded binary log, if a later backup has it', () => {
+  const uploaded = { ...CATALOG, sections: CATALOG.sections.slice(0, 1) };
+  const latest = copy('latest', 320, 5);
+  for (const copies of [[copy('old', 100, 1)], [copy('old', 100, 1), latest]]) {
+    const catalog = withoutDiscarded({ ...uploaded, copies }, { ...uploaded, copies: [latest] });
+    assert.deepEqual(catalog?.sections, [{ before: `${UUID}:1-300`, until: at(4), files: [] }]);
+    assert.deepEqual(ways('newest', catalog), [['latest']]);
+  }
+});

@@ -16,8 +16,11 @@ import {
   withoutUnusedSettings,
 } from './catalog.ts';
 
-/** Returns a catalog with these full backups, and without the binlogs that no daily backup needs. */
-export function withCopies(catalog: Catalog, copies: readonly Copy[]): Catalog {
+/**
+ * Returns a catalog with these full backups, and without the binlogs that no daily backup needs.
+ * @param isGrowing whether a stream may still append to the newest binlog, which then never expires
+ */
+export function withCopies(catalog: Catalog, copies: readonly Copy[], isGrowing = true): Catalog {
   const daily = dailyOf({ ...catalog, copies });
   const [first] = daily;
   // A binlog expires once the oldest daily backup contains all of the binlog's transactions.
@@ -31,8 +34,7 @@ export function withCopies(catalog: Catalog, copies: readonly Copy[]): Catalog {
   // files. The section records the latest time to which the backup can be restored.
   const used = new Set(daily.map((copy) => sectionOf(catalog, copy)));
   const sections = catalog.sections.flatMap((section): readonly Section[] => {
-    // Never expire the newest binlog, because the stream may still append to it.
-    const old = isLast(section) ? section.files.slice(0, -1) : section.files;
+    const old = isGrowing && isLast(section) ? section.files.slice(0, -1) : section.files;
     const needed = old.findIndex(({ gtids }) => !containsText(oldest, gtids));
     const gone = needed < 0 ? old : old.slice(0, needed);
     const files = section.files.slice(gone.length);
@@ -57,7 +59,8 @@ export function dispensableCopy(catalog: Catalog): Copy | undefined {
 
 /**
  * Returns the repository's catalog without the full backups that the local one has dropped; undefined
- * if there are none, or if no usable backup would remain.
+ * if there are none, or if no usable backup would remain. Its newest binlog can expire too: once
+ * the local archive has deleted that file, listing it would keep the whole last upload.
  */
 export function withoutDiscarded(uploaded: Catalog, local: Catalog): Catalog | undefined {
   const kept = new Set(local.copies.map(({ snapshot }) => snapshot));
@@ -65,9 +68,9 @@ export function withoutDiscarded(uploaded: Catalog, local: Catalog): Catalog | u
   if (copies.length === uploaded.copies.length) return undefined;
   const catalog = { ...uploaded, undone: local.undone, epoch: local.epoch };
   const isUsable = (copy: Copy): boolean => sectionOf(catalog, copy) !== undefined;
-  if (copies.some(isUsable)) return withCopies(catalog, copies);
+  if (copies.some(isUsable)) return withCopies(catalog, copies, false);
   // The latest backup has filled the volume, so the upload that would list it has failed.
   const latest = local.copies.at(-1);
   if (latest === undefined || !isUsable(latest)) return undefined;
-  return withCopies(catalog, [...copies, { ...latest, lacksBinlogs: true }]);
+  return withCopies(catalog, [...copies, { ...latest, lacksBinlogs: true }], false);
 }

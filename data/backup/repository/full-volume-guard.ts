@@ -1,7 +1,7 @@
 import { isAbsolute } from 'node:path';
 import { FULL_BYTES } from '../space/limits.ts';
 import { volumeOf } from '../space/measure.ts';
-import { fullRepository } from './restic-errors.ts';
+import { FullError } from './restic-errors.ts';
 
 /** How long an upload to a full volume may make no progress. */
 const STUCK_MS = 30_000;
@@ -30,6 +30,6 @@ export class FullVolumeGuard implements Disposable {
   async #check(location: string): Promise<void> {
     const volume = await volumeOf(location);
     if (volume !== undefined && volume.freeBytes < FULL_BYTES)
-      this.#stuck.abort(fullRepository(location, new Error('restic made no progress')));
+      this.#stuck.abort(new FullError(location, { cause: new Error('restic made no progress') }));
   }
 }

@@ -28,12 +28,17 @@ export class MissingError extends Problem {
   }
 }
 
-const outOfSpace = (at: string): string =>
-  `The backup repository ${at} or the local disk is out of space. Free disk space. ` +
-  'Uploads resume automatically.';
-
-export const fullRepository = (location: string, cause: unknown): Problem =>
-  new Problem(outOfSpace(location), { code: 'DISK_FULL', cause });
+/** restic could not write to the repository, or to its own temporary files. */
+export class FullError extends Problem {
+  override readonly code = 'DISK_FULL';
+  constructor(location: string, options?: ErrorOptions) {
+    super(
+      `The backup repository ${location} or the local disk is out of space. Free disk space. ` +
+        'Uploads resume automatically.',
+      options,
+    );
+  }
+}
 
 /** restic treats this as a temporary failure, although `init` would create the bucket. */
 export const NO_BUCKET = /^Stat\(<config.*bucket does not exist/im;
@@ -61,7 +66,6 @@ const KNOWN_FAILURES: readonly (readonly [
   code: ErrorCode,
   sentence: (location: string) => string,
 ])[] = [
-  [FULL, 'DISK_FULL', outOfSpace],
   [
     /read-only file system/i,
     'BACKUP_REPOSITORY_UNAVAILABLE',
@@ -117,6 +121,7 @@ export function explained(error: unknown, location: string): unknown {
     const message = `The backup repository ${location} is locked for maintenance. Retry in a minute.`;
     return new LockedError(message, { cause: error });
   }
+  if (FULL.test(output)) return new FullError(location, { cause: error });
   const [, code = 'FAILED', sentence] =
     KNOWN_FAILURES.find(([pattern]) => pattern.test(output)) ?? [];
   if (sentence !== undefined) return new Problem(sentence(location), { code, cause: error });
