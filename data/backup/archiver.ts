@@ -20,13 +20,13 @@ import {
   sectionOf,
   timeText,
 } from './repository/catalog.ts';
-import { DamagedError, FullError } from './repository/restic-errors.ts';
+import { DamagedError } from './repository/restic-errors.ts';
 import { afterCopy, expiryWarning, requestRetention } from './repository/retention-change.ts';
 import { Uploader } from './repository/uploader.ts';
 import { isWorthCopying, workLimits } from './space/limits.ts';
 import { SpaceMonitor } from './space/monitor.ts';
 import { Quota } from './space/quota.ts';
-import { isOutOfSpace, Reclaimer } from './space/reclaimer.ts';
+import { lacksWorkSpace, Reclaimer } from './space/reclaimer.ts';
 import type { BackupView, VolumeView } from './status.ts';
 
 const POSTPONED_MS = 3_600_000;
@@ -227,10 +227,7 @@ export class Archiver {
     // The built-in repository is on the same disk, so local copies would only take space.
     if (this.#quota !== undefined) return true;
     const { offloadBelow } = workLimits(this.#archive.catalog);
-    // Offloading would only harm a full repository: it keeps a whole upload, with its expired binlogs.
-    const failure = this.#copyFailure;
-    const lacksRoom = isOutOfSpace(failure) && !(failure instanceof FullError);
-    return lacksRoom || freeBytes(this.#options.directory) < offloadBelow;
+    return lacksWorkSpace(this.#copyFailure) || freeBytes(this.#options.directory) < offloadBelow;
   }
 
   get #repositoryVolume(): VolumeView | undefined {

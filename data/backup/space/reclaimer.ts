@@ -5,6 +5,7 @@ import type { Archive } from '../binlogs/archive.ts';
 import type { BackupEventCode } from '../events.ts';
 import { rangesOf, rangeText, timeText } from '../repository/catalog.ts';
 import { dispensableCopy } from '../repository/expiry.ts';
+import { FullError } from '../repository/restic-errors.ts';
 import type { ReclaimSteps, Uploader } from '../repository/uploader.ts';
 import { FULL_BYTES, isWorthShrinking, repositoryLimits, type Volume } from './limits.ts';
 import { bytesIn, repositoryBytes, volumeOf } from './measure.ts';
@@ -38,8 +39,15 @@ export interface ReclaimState {
   readonly isIntact: boolean;
 }
 
-export const isOutOfSpace = (error: unknown): error is Problem =>
+const isOutOfSpace = (error: unknown): error is Problem =>
   error instanceof Problem && error.code === 'DISK_FULL';
+
+/**
+ * Whether offloading binlogs may cure a failure. It would harm a full repository, because an
+ * offloaded binlog keeps its whole upload, including the binlogs that have expired.
+ */
+export const lacksWorkSpace = (error: unknown): boolean =>
+  isOutOfSpace(error) && !(error instanceof FullError);
 
 /**
  * Deletes the temporary files that a crashed restic leaves, which a prune ignores. They are in no
