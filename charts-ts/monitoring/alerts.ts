@@ -336,10 +336,10 @@ export function alertsFor(scope: Scope): readonly Alert[] {
           syncProxyAlert(scope),
           expiryAlert(scope),
           volumeAlert(scope),
-          standbyAlert(scope),
         ]
       : []),
     ...processAlerts(scope),
+    ...(components.includes('operator') ? [standbyAlert(scope)] : []),
     ...(components.includes('reader') ? [readerAlert(scope)] : []),
     ...(components.includes('web') ? apiAlerts(scope) : []),
     ...(components.includes('backup') ? backupAlerts(scope) : []),
