@@ -93,7 +93,8 @@ export class VolumeReconciler {
 
   /**
    * Measures the volume of a member whose polls fail. A relay log that waits for space blocks every
-   * query about replication, but not this one.
+   * query about replication, but not this one. If this fails too, the last measurement stays,
+   * because a full disk also makes mysqld exit.
    */
   probe(access: Access): void {
     const { clock, platform } = this.#context;
@@ -103,7 +104,7 @@ export class VolumeReconciler {
       .then((session) => readVolume(session, platform).finally(() => session.end()))
       .then(
         ({ space }) => this.update(space, access),
-        () => this.update(undefined, access),
+        () => undefined,
       );
   }
 
