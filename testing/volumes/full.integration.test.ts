@@ -24,6 +24,8 @@ async function fillWhilePaused(bed: SmallVolumes, members: readonly string[]): P
   await hasReserves(bed);
   await bed.stack.output('pause');
   while (MEMBERS.every((name) => bed.space(name).free > 40 * 2 ** 20)) await bed.update();
+  // A replica that is still applying would exit and release its reserve, instead of staying full.
+  await bed.assertReplicated();
   for (const name of members) await bed.disks.fillBesideReserve(name);
 }
 
