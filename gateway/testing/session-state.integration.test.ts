@@ -6,6 +6,7 @@ import { waitFor } from '../../drills/harness/wait.ts';
 import { throttlesHeavyWriters } from './heavy-writers.ts';
 import { outcomeOf, rows, run, untilRunning, value } from './queries.ts';
 import { bed, watchHolds } from './shared-bed.ts';
+import { keepsReadersWaiting } from './waiting-readers.ts';
 
 const OPTIONS = {
   multipleStatements: true,
@@ -279,31 +280,10 @@ test('writes that a read-only primary refuses take effect once on its successor'
   assert.equal(await value(reader, 'SELECT GROUP_CONCAT(n ORDER BY n) FROM refused'), '0,1,2,3,5');
 });
 
-test('autocommit locking reads keep waiting for an open transaction during a forced switchover', async () => {
-  const observer = await session(
-    'CREATE TABLE outbox (id INT PRIMARY KEY)',
-    'INSERT INTO outbox VALUES (2), (3), (4)',
-  );
-  const counters = [
-    (one) => value(one, 'SELECT COUNT(*) FROM outbox FOR SHARE'),
-    // This result is streamed.
-    async (one) => (await rows(one, "SELECT REPEAT('x', 30000) FROM outbox FOR SHARE")).length,
-    async (one) => value(await run(one, 'SET @n = (SELECT COUNT(*) FROM outbox)'), 'SELECT @n'),
-  ];
-  const connect = () => Promise.all(Array.from({ length: 15 }, () => session()));
-  // MySQL closes some readers before the writer, and some after it.
-  const earlier = await connect();
-  const writer = await session('BEGIN', 'INSERT INTO outbox VALUES (1)');
-  const readers = [...earlier, ...(await connect())];
-  const counts = Promise.all(readers.map((one, at) => counters[at % counters.length](one)));
-  await waitFor('all readers to wait', async () => {
-    const running = await rows(observer, 'SHOW FULL PROCESSLIST');
-    return running.filter((row) => /FROM outbox/.test(row.join())).length === readers.length;
-  });
-  await bed.forceSwitchover();
-  await writer.query('COMMIT');
-  assert.deepEqual((await counts).map(Number), Array(readers.length).fill(4));
-});
+test(
+  'statements keep waiting for an open transaction during a forced switchover',
+  keepsReadersWaiting,
+);
 
 test('a switchover waits for the release of a named lock', async () => {
   const { port } = await bed.primary();

@@ -29,7 +29,7 @@ const locksRows = ({ words }: Outline): boolean =>
 /** InnoDB locks the rows that a subquery of SET or DO reads, even without a locking clause. */
 const hasLockingSubquery = (outline: Outline): boolean =>
   (outline.verb === 'set' || outline.verb === 'do') &&
-  outline.words.has('select') &&
+  (outline.words.has('select') || outline.words.has('table')) &&
   namesTable(outline);
 
 function mayEnableAutocommit({ head, length, names }: Outline): boolean {

@@ -245,7 +245,7 @@ export class Runner {
     const writable = this.#doubt.awaitWritable(link, response);
     if (writable !== undefined) return writable;
     if (this.inFlight === 'streaming' && response.tracked.gtids.length === 0)
-      return this.#doubt.resolveStream(link, command, elapsedMs);
+      return this.#doubt.resolveEnd(link, command, elapsedMs);
     if (this.inFlight !== 'statement') return undefined;
     return this.#doubt.resolve(link, command, response, elapsedMs);
   }
@@ -299,7 +299,7 @@ export class Runner {
       const unconfirmed = this.#confirmMember(link);
       if (unconfirmed !== undefined) await unconfirmed;
       if (this.inFlight === 'statement')
-        await this.#doubt.resolveStream(link, command, performance.now() - beganAt);
+        await this.#doubt.resolveStart(link, command, performance.now() - beganAt);
       this.inFlight = 'streaming';
       digest?.add(packets);
       this.#client.forward(this.#recorder.state.tracking.report(packets, reports));

@@ -57,15 +57,19 @@ export class Doubt {
       : undefined;
   }
 
+  /** Like {@link resolve}, before the first part of a streamed response. */
+  resolveStart(link: Link, command: Command, elapsedMs: number): Promise<void> | undefined {
+    return this.resolve(link, command, emptyResponse(this.#state.status), elapsedMs);
+  }
+
   /**
-   * Like {@link resolve}, for a streamed response. Before its first part, the statement can still
-   * run again. After its last part, the rejection closes the session.
+   * Like {@link resolve}, before the last part of a streamed response. The statement cannot run
+   * again, so a rejection closes the session. Only a statement that is known to lock is checked.
    */
-  resolveStream(link: Link, command: Command, elapsedMs: number): Promise<void> | undefined {
-    const { status, isInTransaction } = this.#state;
-    // A transaction needs no such check, because its replay compares the results.
-    if (isInTransaction || !(status & STATUS.autocommit)) return undefined;
-    return this.resolve(link, command, emptyResponse(status), elapsedMs);
+  resolveEnd(link: Link, command: Command, elapsedMs: number): Promise<void> | undefined {
+    const { statement } = command;
+    const locks = statement !== undefined && isOrdered({ statement }, this.#state);
+    return locks ? this.resolveStart(link, command, elapsedMs) : undefined;
   }
 
   /**
@@ -94,15 +98,18 @@ export class Doubt {
    */
   #mayHaveOvertaken(
     { statement }: Command,
-    { status, tracked }: Response,
+    { error, status, tracked }: Response,
     elapsedMs: number,
   ): boolean {
     if (elapsedMs < WAITED_MS && this.#context.switchover.hold === undefined) return false;
     if (tracked.gtids.length > 0) return false;
     if (status & STATUS.inTransaction) return true;
-    // The transaction has just been rolled back. To discard that response would revive it.
-    if (this.#state.isInTransaction) return false;
-    return statement !== undefined && isOrdered({ statement }, this.#state);
+    if (statement === undefined) return false;
+    // To discard the response that has ended a transaction would revive the transaction.
+    const { kind, reach, callsRoutine } = statement;
+    if (kind === 'commit' || kind === 'rollback' || error?.errno === ERRNO.deadlock) return false;
+    // Any use of a table may lock rows, such as that of a view which calls a function.
+    return reach !== 'nothing' || callsRoutine === true;
   }
 
   /** MySQL rolls back a transaction whose commit it refuses, and others then take its locks. */
