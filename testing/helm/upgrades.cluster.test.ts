@@ -146,8 +146,8 @@ slowTest(
     await release.deploy('install', { ...SMALL, mysql: { resources: { memory: '900Gi' } } });
     await reported(/^Pod mysql-0: Unschedulable .*Insufficient memory/m);
     await release.deploy('upgrade', SMALL);
-    const [, command] = await reported(/run kubectl (.*?),/);
-    await release.run(command.split(' '));
+    const [, ...commands] = await reported(/run kubectl (.*?) && kubectl (.*?),/);
+    for (const command of commands) await release.run(command.split(' '));
     await release.waitFor('Ready');
   },
 );

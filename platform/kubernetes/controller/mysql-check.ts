@@ -3,7 +3,7 @@ import { seriesOf } from '../../../common/mysql/series.ts';
 import { annotationOf, HELD, imageOf, type Members } from '../installation/releases.ts';
 import { readyPods, statefulSetIn, type Live } from './live.ts';
 import type { Rendered } from './objects.ts';
-import { recreateRemedy, refused, waiting, type Obstacle } from './resource.ts';
+import { refused, waiting, type Obstacle } from './resource.ts';
 
 /** The result of running an image with a StatefulSet's MySQL options. */
 export type Probe =
@@ -44,7 +44,7 @@ function check(wanted: Members, live: Live, probe: Prober): Obstacle | undefined
       const ifDown =
         readyPods(live, name, namespace).length > 0
           ? ''
-          : `. If the members log that their data is of ${seriesOf(result.version)}, instead run ${recreateRemedy(namespace, name)}`;
+          : `. If the members log that their data is of ${seriesOf(result.version)}, instead run kubectl -n ${namespace} delete statefulset ${name}, which keeps the volumes`;
       return refused('OtherMysqlSeries', [
         `images.mysql: ${image} is MySQL ${seriesOf(result.version)}, and the members in ${namespace} run ${seriesOf(old.version)}. ` +
           `Set it to ${current}. To change the series, run holdfast upgrade-mysql first${ifDown}`,

@@ -50,7 +50,3 @@ export const waiting = (reason: string, message: string): Obstacle => ({
   reason,
   message,
 });
-
-/** The command that replaces all pods of a StatefulSet at once. */
-export const recreateRemedy = (namespace: string, name: string): string =>
-  `kubectl -n ${namespace} delete statefulset ${name}, which keeps the volumes`;

@@ -20,7 +20,6 @@ import {
   type Live,
 } from './live.ts';
 import { isOurs, isWorkload, keyOf, type LiveObject } from './objects.ts';
-import { recreateRemedy } from './resource.ts';
 import { unexpandedClaims } from './volumes.ts';
 
 /** The maintenance operations that a changed spec sets off. */
@@ -38,15 +37,22 @@ export function podProblem(pod: Pod): string | undefined {
   return reason && `Pod ${pod.metadata.name}: ${reason} ${message}`.trimEnd();
 }
 
-/** A rolling update waits for a ready pod, which a corrected spec may be unable to bring about. */
+/**
+ * A rolling update waits for a ready pod, which a corrected spec may be unable to bring about. The
+ * remedy keeps the updated pods, or another pod could take the node that has the volume of one.
+ */
 function stuckRollout({ metadata: { name, namespace } }: LiveObject, live: Live): string {
   const revision = statefulSetIn(live, namespace, name)?.status.updateRevision;
-  const hasOutdatedPod = podsIn(live, name, namespace).some(
-    ({ metadata }) => metadata.labels?.['controller-revision-hash'] !== revision,
-  );
-  return revision !== undefined && hasOutdatedPod && readyPods(live, name, namespace).length === 0
-    ? `. If its old pods cannot start, Kubernetes does not replace them. Then run ${recreateRemedy(namespace, name)}`
-    : '';
+  if (revision === undefined || readyPods(live, name, namespace).length > 0) return '';
+  const outdated = podsIn(live, name, namespace)
+    .filter(({ metadata }) => metadata.labels?.['controller-revision-hash'] !== revision)
+    .map(({ metadata }) => metadata.name);
+  const remove = `kubectl -n ${namespace} delete`;
+  return outdated.length === 0
+    ? ''
+    : '. If its old pods cannot start, Kubernetes does not replace them. Then run ' +
+        `${remove} statefulset ${name} --cascade=orphan && ${remove} pod ${outdated.join(' ')}, ` +
+        'which keeps the volumes';
 }
 
 function workloadProgress(object: LiveObject, live: Live): string | undefined {
