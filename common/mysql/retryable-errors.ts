@@ -48,3 +48,12 @@ export const UNAVAILABLE_ERRORS: ReadonlySet<number> = new Set([
   RETRYABLE.tooManyConnections,
   RETRYABLE.idleTimeout,
 ]);
+
+const ER_CLONE_DONOR = 3862;
+
+/** Whether a CLONE was refused because its donor serves another one (the donor's error 3634). */
+export const isDonorBusy = (error: unknown): boolean =>
+  error instanceof Error &&
+  'errno' in error &&
+  error.errno === ER_CLONE_DONOR &&
+  /\b3634\b/.test(error.message);

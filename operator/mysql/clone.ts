@@ -19,7 +19,6 @@ const TRIAL_MS = 120_000;
 const ER_CANT_CREATE_DB = 1006;
 const ER_IO_ERR_LOG_INDEX_READ = 1374;
 const ER_RESTART_SERVER_FAILED = 3707;
-const ER_CLONE_DONOR = 3862;
 
 const PROGRESS = `SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate,
   MAX(PID) AS session, MAX(SOURCE) AS source,
@@ -166,10 +165,6 @@ export async function matchCollation(control: MemberControl, donor: MemberContro
   );
   await control.run('SET GLOBAL collation_server = ?', QUICK_MS, [row?.['name']]);
 }
-
-/** Whether the donor refused because it is already serving another clone. */
-export const isDonorBusy = (error: unknown): boolean =>
-  errnoOf(error) === ER_CLONE_DONOR && /\b3634\b/.test((error as Error).message);
 
 /**
  * Reports the progress of the member's CLONE, until `over` aborts or {@link Reporting.isOver} holds.

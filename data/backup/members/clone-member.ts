@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../../../common/mysql-client/connections/connections.ts';
+import { isDonorBusy } from '../../../common/mysql/retryable-errors.ts';
 import { USERS } from '../../../common/names.ts';
 import { CACHE_DIR } from '../../../common/paths.ts';
 import { memberDirectory } from '../../../common/servers/mysql/files.ts';
@@ -13,6 +14,9 @@ import { readDonorSettings, type Inspection } from './inspect.ts';
 /** At this rate, the donor's clients are not affected. */
 const MIB_PER_S = 100;
 const POLL_MS = 500;
+/** The interval between attempts while the donor is busy. It logs an error for each. */
+const BUSY_MS = 5000;
+const BUSY = 'waiting for another clone to finish';
 /** The number of consecutive polls that may find the donor unfit before the clone is canceled. */
 const MAX_UNHEALTHY_POLLS = 30;
 
@@ -39,7 +43,7 @@ const MATCH_DONOR = 'SET GLOBAL collation_server = ?, GLOBAL character_set_files
 
 /**
  * Clones a replica through a temporary mysqld. The replica needs no extra disk space, and neither
- * writes nor DDL are blocked.
+ * writes nor DDL are blocked. A donor serves one CLONE at a time, so this waits for its turn.
  * @returns the path of the cloned data directory
  */
 export async function cloneMember(options: Cloning, member: Member): Promise<string> {
@@ -61,12 +65,18 @@ export async function cloneMember(options: Cloning, member: Member): Promise<str
     await server.query(LIMITS, [options.cloneMiBPerSecond ?? MIB_PER_S]);
     await server.query(MATCH_DONOR, [collation, fileCharacterSet]);
     await server.query('SET GLOBAL clone_valid_donor_list = ?', [`${host}:${port}`]);
-    const report = (text: string): void => options.report(`cloning ${name}: ${text}`);
+    let isWaiting = false;
+    const report = (text: string): void =>
+      options.report(`cloning ${name}: ${isWaiting ? BUSY : text}`);
     void watch(server, { isSpare, report }, over);
     const tls = access.encryption === undefined ? 'NO SSL' : 'SSL';
     await server.query('SET GLOBAL clone_ssl_ca = ?', [access.caFile]);
     const clone = `CLONE INSTANCE FROM ${from} DATA DIRECTORY = ? REQUIRE ${tls}`;
-    await server.query(clone, [host, access.replication, copy]);
+    while (await isRefused(server.query(clone, [host, access.replication, copy]))) {
+      isWaiting = true;
+      await sleep(BUSY_MS, undefined, { signal: either });
+      isWaiting = false;
+    }
     if (lowerCaseNames) markLowerCaseNames(copy);
     return copy;
   } catch (error) {
@@ -77,6 +87,13 @@ export async function cloneMember(options: Cloning, member: Member): Promise<str
     await server.kill();
   }
 }
+
+/** Waits for a CLONE, and returns true if it has not begun because its donor is busy. */
+const isRefused = (clone: Promise<unknown>): Promise<boolean> =>
+  clone.then(
+    () => false,
+    (error: Error) => isDonorBusy(error) || Promise.reject(error),
+  );
 
 const PROGRESS = `SELECT SUM(DATA) AS done, SUM(ESTIMATE) AS estimate
   FROM performance_schema.clone_progress`;

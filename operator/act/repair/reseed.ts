@@ -5,19 +5,14 @@ import {
   subtract,
   type GtidSet,
 } from '../../../common/gtid/set.ts';
+import { isDonorBusy } from '../../../common/mysql/retryable-errors.ts';
 import type { Inspection } from '../../decide/inspection.ts';
 import { responding, type MemberStatus } from '../../decide/observation.ts';
 import { compare } from '../../decide/repair/compare.ts';
 import { pickDonors } from '../../decide/repair/donor.ts';
 import { whyNotWipe } from '../../decide/repair/wipe.ts';
 import { killBusyApplier } from '../../mysql/applier.ts';
-import {
-  clone,
-  hasRunXa,
-  isCollationMismatch,
-  isDonorBusy,
-  matchCollation,
-} from '../../mysql/clone.ts';
+import { clone, hasRunXa, isCollationMismatch, matchCollation } from '../../mysql/clone.ts';
 import { controlOf, type Context, type Rejoining } from '../context.ts';
 import { whyNotClone } from './check-clone.ts';
 import { pollDurableCopies } from './durable-copies.ts';
