@@ -51,10 +51,18 @@ test(
       'CREATE TABLE race (id INT PRIMARY KEY)',
       'INSERT INTO race VALUES (1), (2), (3)',
     );
-    // If the second transaction were replayed first, its gap lock would block the first one's insert.
+    // If a later transaction were replayed first, its gap lock would block the first one's insert.
     const gaps = [
       await run(await bed.connectTo(0), 'BEGIN', 'DO SLEEP(0.1)', 'INSERT INTO gap VALUES (1)'),
       await run(await bed.connectTo(1), 'BEGIN', 'DELETE FROM gap WHERE id = 5'),
+      await session(
+        `CREATE FUNCTION lock_gap() RETURNS INT READS SQL DATA
+          RETURN (SELECT COUNT(*) FROM gap WHERE id = 6 FOR UPDATE)`,
+        // The gateway lists a view that reads the time at once, and others within a second or so.
+        'CREATE VIEW locked_gap AS SELECT lock_gap(), NOW() > 0',
+        'BEGIN',
+        'SELECT * FROM locked_gap',
+      ),
     ];
     // `racers[0]` skips row 1, because `observer` has locked that row. After `observer` rolls back,
     // `racers[1]` locks row 1. So a replay of `racers[0]` skips row 1 again only if `racers[1]` is

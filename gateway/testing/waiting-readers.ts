@@ -9,9 +9,12 @@ interface Reader {
   readonly before: readonly string[];
   /** Waits for the uncommitted row, and returns the number of rows that it then finds. */
   readonly count: (one: Connection) => Promise<unknown>;
+  /** It has committed or sent rows before it waits, so it cannot run again, and may lose its session. */
+  readonly isUnrepeatable?: boolean;
 }
 
 const COUNT = 'SELECT COUNT(*) AS n FROM outbox FOR SHARE';
+const AUDIT = 'INSERT INTO audit VALUES ()';
 const streamed = async (one: Connection): Promise<number> =>
   (await rows(one, "SELECT REPEAT('x', 30000) FROM outbox FOR SHARE")).length;
 const assigned = (expression: string): Reader => ({
@@ -44,6 +47,17 @@ const READERS: Readonly<Record<string, Reader>> = {
       return 3 + (updated?.affectedRows ?? 0);
     },
   },
+  'a write and a read in one query': {
+    before: [],
+    count: async (one) =>
+      (await one.query<RowDataPacket[][]>(`${AUDIT}; ${COUNT}`))[0][1]?.[0]?.['n'],
+    isUnrepeatable: true,
+  },
+  'a streamed view whose last row calls a locking function': {
+    before: [],
+    count: async (one) => (await rows(one, 'SELECT * FROM outbox_report')).at(-1)?.[1],
+    isUnrepeatable: true,
+  },
 };
 
 const session = async (...statements: readonly string[]): Promise<Connection> =>
@@ -51,8 +65,8 @@ const session = async (...statements: readonly string[]): Promise<Connection> =>
 
 const connectReaders = () =>
   Promise.all(
-    Object.entries(READERS).flatMap(([name, { before, count }]) =>
-      Array.from({ length: 3 }, async () => ({ name, count, one: await session(...before) })),
+    Object.entries(READERS).flatMap(([name, { before, ...rest }]) =>
+      Array.from({ length: 3 }, async () => ({ name, ...rest, one: await session(...before) })),
     ),
   );
 
@@ -63,16 +77,25 @@ export async function keepsReadersWaiting(): Promise<void> {
     'INSERT INTO outbox (id) VALUES (2), (3), (4)',
     `CREATE FUNCTION outbox_count() RETURNS INT READS SQL DATA RETURN (${COUNT})`,
     'CREATE VIEW outbox_size AS SELECT outbox_count() AS n',
+    'CREATE TABLE audit (id SERIAL PRIMARY KEY)',
+    'CREATE TABLE pages (id INT PRIMARY KEY)',
+    'INSERT INTO pages VALUES (1), (2), (3), (4), (5), (6), (7), (8)',
+    // The gateway lists a view that reads the time at once, and others within a second or so.
+    `CREATE VIEW outbox_report AS
+      SELECT REPEAT('x', 30000) AS page, IF(id = 8, outbox_count(), 0) AS n, NOW() FROM pages`,
   );
   // MySQL closes some readers before the writer, and some after it.
   const earlier = await connectReaders();
   const writer = await session('BEGIN', 'INSERT INTO outbox (id) VALUES (1)');
   const readers = [...earlier, ...(await connectReaders())];
   const counts = Promise.all(
-    readers.map(async ({ name, count, one }) => {
-      const found = Number(await count(one));
+    readers.map(async ({ name, count, isUnrepeatable, one }) => {
+      const found = await count(one).then(Number, (error: Error) =>
+        isUnrepeatable && 'fatal' in error ? undefined : Promise.reject(error),
+      );
+      if (found === undefined) return [];
       await one.query('ROLLBACK');
-      return { name, found };
+      return [{ name, found }];
     }),
   );
   await waitFor('all readers to wait', async () => {
@@ -82,7 +105,7 @@ export async function keepsReadersWaiting(): Promise<void> {
   await bed.forceSwitchover();
   await writer.query('COMMIT');
   assert.deepEqual(
-    (await counts).filter(({ found }) => found !== 4),
+    (await counts).flat().filter(({ found }) => found !== 4),
     [],
   );
 }

@@ -244,8 +244,7 @@ export class Runner {
   ): Promise<void> | undefined {
     const writable = this.#doubt.awaitWritable(link, response);
     if (writable !== undefined) return writable;
-    if (this.inFlight === 'streaming' && response.tracked.gtids.length === 0)
-      return this.#doubt.resolveEnd(link, command, elapsedMs);
+    if (this.inFlight === 'streaming') return this.#doubt.resolveEnd(link, command, elapsedMs);
     if (this.inFlight !== 'statement') return undefined;
     return this.#doubt.resolve(link, command, response, elapsedMs);
   }

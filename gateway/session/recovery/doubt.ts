@@ -7,7 +7,7 @@ import type { Command } from '../commands/command.ts';
 import type { Link } from '../connection/link.ts';
 import type { Context } from '../context.ts';
 import type { SessionState } from '../state/state.ts';
-import { isOrdered } from './replay.ts';
+import { mayLock } from './locking.ts';
 
 /**
  * How long to wait for a failover after an error that announces one. With a full disk, the operator
@@ -29,18 +29,20 @@ async function awaitClose({ backend }: Link): Promise<void> {
   while (!backend.isClosed && performance.now() < endsAt) await sleep(POLL_MS);
 }
 
+type DoubtContext = Pick<Context, 'programs' | 'switchover' | 'topology'>;
+
 /** Holds back the responses that a primary gives only because it is about to be replaced. */
 export class Doubt {
-  readonly #context: Pick<Context, 'switchover' | 'topology'>;
+  readonly #context: DoubtContext;
   readonly #state: SessionState;
 
-  constructor(context: Pick<Context, 'switchover' | 'topology'>, state: SessionState) {
+  constructor(context: DoubtContext, state: SessionState) {
     this.#context = context;
     this.#state = state;
   }
 
   /**
-   * @param command one that can run again, and of whose response the client has seen nothing
+   * @param command one of whose response the client has seen nothing
    * @returns undefined if the client may get the response. Otherwise a promise that resolves when it
    * may, and rejects with ConnectionLost if the statement must run again on the next primary
    */
@@ -64,11 +66,12 @@ export class Doubt {
 
   /**
    * Like {@link resolve}, before the last part of a streamed response. The statement cannot run
-   * again, so a rejection closes the session. Only a statement that is known to lock is checked.
+   * again, so a rejection closes the session. Only a statement that may lock rows is checked.
    */
   resolveEnd(link: Link, command: Command, elapsedMs: number): Promise<void> | undefined {
     const { statement } = command;
-    const locks = statement !== undefined && isOrdered({ statement }, this.#state);
+    const { catalog } = this.#context.programs;
+    const locks = statement !== undefined && mayLock(statement, this.#state, catalog);
     return locks ? this.resolveStart(link, command, elapsedMs) : undefined;
   }
 
@@ -94,15 +97,14 @@ export class Doubt {
    * Whether a statement might have acquired a lock out of turn. A primary that goes offline closes
    * its connections one by one, so a waiting statement can get the lock of a session that was just
    * closed. The statement must then run again on the new primary, after the closed session's
-   * transaction has been replayed.
+   * transaction has been replayed. If it has committed anything, its session is closed instead.
    */
   #mayHaveOvertaken(
     { statement }: Command,
-    { error, status, tracked }: Response,
+    { error, status }: Response,
     elapsedMs: number,
   ): boolean {
     if (elapsedMs < WAITED_MS && this.#context.switchover.hold === undefined) return false;
-    if (tracked.gtids.length > 0) return false;
     if (status & STATUS.inTransaction) return true;
     if (statement === undefined) return false;
     // To discard the response that has ended a transaction would revive the transaction.

@@ -53,25 +53,14 @@ async function repeat(
   return { response, isSame, digest: digest.value() };
 }
 
-/**
- * Whether a statement may take locks, and so must be replayed in its original order among all
- * transactions.
- */
-export const isOrdered = (
-  { statement }: Pick<LoggedCommand, 'statement'>,
-  state: SessionState,
-): boolean =>
-  statement.kind !== 'begin' &&
-  (statement.reach === 'rows' ||
-    statement.callsRoutine === true ||
-    (statement.reach !== 'nothing' && state.mayBeSerializable));
-
 const seesLocks = ({ statement: { names, hasLockingClause } }: LoggedCommand): boolean =>
   hasLockingClause === true && (names.has('locked') || names.has('nowait'));
 
 export interface ReplayOptions {
   /** The transaction's place in the replay order. Undefined on the read port. */
   readonly place: Place | undefined;
+  /** The commands that have a position in that order. */
+  readonly ordered: ReadonlySet<LoggedCommand>;
   readonly link: Link;
   readonly state: SessionState;
   readonly clock: Clock;
@@ -194,8 +183,8 @@ export class Replay {
    * have locked rows that another transaction needs.
    */
   async #inTurn(entry: LoggedCommand, setup: readonly Step[]): ReturnType<typeof repeat> {
-    const { link, state } = this.#options;
-    const place = isOrdered(entry, state) ? this.#options.place : undefined;
+    const { link, state, ordered } = this.#options;
+    const place = ordered.has(entry) ? this.#options.place : undefined;
     await place?.turn(link.primary, this.#isSensitive(entry));
     const repeated = await repeat(link, state, entry, setup);
     entry.statementId = repeated.response.tracked.statementId;

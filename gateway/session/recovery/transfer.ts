@@ -15,9 +15,11 @@ import { inspect } from '../state/inspection.ts';
 import { haveSameVariables } from '../state/inventory.ts';
 import { AbortedTransaction } from '../transaction/aborted.ts';
 import { beyond } from '../transaction/commit-count.ts';
+import type { LoggedCommand } from '../transaction/log.ts';
 import type { Recorder } from '../transaction/recorder.ts';
+import { mayLock } from './locking.ts';
 import { wasClosedInPromotion } from './promotion.ts';
-import { isOrdered, Replay } from './replay.ts';
+import { Replay } from './replay.ts';
 import {
   checkUntagged,
   checkUntaggedCommand,
@@ -78,10 +80,11 @@ export class SessionTransfer {
   async move(priority: Priority): Promise<Recovery['kind']> {
     const { status } = this.#recorder.state;
     for (;;) {
-      using place = this.#takePlace();
+      const ordered = this.#lockingCommands();
+      using place = this.#takePlace(ordered);
       try {
         const recovery = await this.#enter(place?.position ?? priority);
-        if (recovery === 'replay') await this.#replay(place);
+        if (recovery === 'replay') await this.#replay(place, new Set(ordered));
         if (this.aborted.hasPlaceholder) await this.aborted.openPlaceholder(this.link, status);
         [this.heldEpoch, this.heldSince] = [this.link.entry.epoch, performance.now()];
         return recovery === 'replay' && this.aborted.hasPlaceholder ? 'abort' : recovery;
@@ -122,10 +125,14 @@ export class SessionTransfer {
       throw new SessionEnded(`${program} may have left state in the session`, 'session_state');
   }
 
-  #takePlace(): Place | undefined {
+  #lockingCommands(): readonly LoggedCommand[] {
     const { state, log } = this.#recorder;
-    if (log.state !== 'replayable' || !this.link.entry.isWriter) return undefined;
-    const ordered = log.entries.filter((entry) => isOrdered(entry, state));
+    const { catalog } = this.#connector.context.programs;
+    return log.entries.filter(({ statement }) => mayLock(statement, state, catalog));
+  }
+
+  #takePlace(ordered: readonly LoggedCommand[]): Place | undefined {
+    if (this.#recorder.log.state !== 'replayable' || !this.link.entry.isWriter) return undefined;
     return this.#connector.context.replayOrder.join(ordered.map(({ statementId }) => statementId));
   }
 
@@ -199,11 +206,10 @@ export class SessionTransfer {
       if (await wasClosedInPromotion(this.#connector, link)) return;
       throw new SessionEnded('its member has closed the connection', 'member_closed');
     }
-    const { state, log } = this.#recorder;
+    const { log } = this.#recorder;
     const running = this.#runner.inFlight === 'nothing' ? undefined : started;
     if (log.state === 'none' && (running?.reach ?? 'nothing') === 'nothing') return;
-    const hasLocks = log.entries.some((entry) => isOrdered(entry, state));
-    this.#abort('evicted', log.showsOnlyReads && !hasLocks);
+    this.#abort('evicted', log.showsOnlyReads && this.#lockingCommands().length === 0);
   }
 
   /**
@@ -314,13 +320,14 @@ export class SessionTransfer {
     if (rest.length > 0) await backend.queries(rest);
   }
 
-  async #replay(place: Place | undefined): Promise<void> {
+  async #replay(place: Place | undefined, ordered: ReadonlySet<LoggedCommand>): Promise<void> {
     const { link } = this;
     const { state, log, previous, clock } = this.#recorder;
     const { barrier, programs, dependentTables } = this.#connector.context;
     const isWriter = !this.#connector.identity.isReadOnly;
     const replay = new Replay({
       place,
+      ordered,
       link,
       state,
       clock,
@@ -347,7 +354,7 @@ export class SessionTransfer {
     const isUnchanged = !replay.mayHaveLeftState && log.entries[0]?.before === state.snapshot;
     if (replay.contested !== undefined && isUnchanged && place?.retry(replay.contested) === true) {
       await this.#restore();
-      return this.#replay(place);
+      return this.#replay(place, ordered);
     }
     this.#abort(failure, replay.onlyReads);
     // Restore the variables that the transaction had set, because a rollback does not undo a SET.
