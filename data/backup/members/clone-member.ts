@@ -14,7 +14,7 @@ import { readDonorSettings, type Inspection } from './inspect.ts';
 /** At this rate, the donor's clients are not affected. */
 const MIB_PER_S = 100;
 const POLL_MS = 500;
-/** The interval between attempts while the donor is busy. It logs an error for each. */
+/** The interval between attempts while the donor is busy. */
 const BUSY_MS = 5000;
 const BUSY = 'waiting for another clone to finish';
 /** The number of consecutive polls that may find the donor unfit before the clone is canceled. */
